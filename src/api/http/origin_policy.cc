@@ -76,7 +76,7 @@ net::HostPort host_in(std::string_view authority) {
   return parsed.ok() ? *parsed : net::HostPort();
 }
 
-// Nobody can register such a name.
+// No attacker can register such a name.
 bool is_ip_address(std::string_view host) {
   return host.find(':') != std::string_view::npos ||
          host.find_first_not_of("0123456789.") == std::string_view::npos;
@@ -93,7 +93,8 @@ bool is_of_browser(const net::Headers& headers) {
   const auto has = [&headers](std::string_view name) { return !headers.values(name).empty(); };
   const Values agents = headers.values("User-Agent");
   return has("Origin") || has("Sec-Fetch-Site") ||
-         (!agents.empty() && agents.front().starts_with("Mozilla/")) ||
+         (!agents.empty() && agents.front().starts_with("Mozilla/") &&
+          agents.front().find("PowerShell/") == std::string_view::npos) ||
          (has("Accept-Language") && !has("Sec-Fetch-Mode"));
 }
 

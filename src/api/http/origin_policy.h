@@ -42,7 +42,7 @@ class OriginPolicy {
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
-  // Also refuses the server's own origin, whatever its name.
+  // Also refuses the server's own origin, under any name.
   [[nodiscard]] std::optional<std::string> refusal_unless_listed(const net::Request& request) const;
 
  private:

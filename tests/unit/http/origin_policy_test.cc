@@ -154,6 +154,7 @@ TEST(OriginPolicyTest, UnguardedNodeOnLoopbackRefusesBrowsersThatUseUnknownNames
     }
   }
   EXPECT_TRUE(is_refused("localhost:80", "evil.example", browser));
+  EXPECT_FALSE(is_refused("localhost:80", "db", {{"User-Agent", "Mozilla/5.0 PowerShell/7.4"}}));
   for (const char* address : {"", "0.0.0.0:4001", ":4001", "10.0.0.1:4001"}) {
     EXPECT_FALSE(is_refused(address, "db.example:4001", browser)) << address;
   }
