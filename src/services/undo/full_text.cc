@@ -173,6 +173,33 @@ Names plan_full_text(Plan& plan) {
   return handled;
 }
 
+bool skip_indexes_of_conflicts(Plan& plan, const Rules& rules) {
+  const auto& [before, after, now] = plan.states;
+  const auto has_conflict = [&plan, &rules](const Object* trigger) {
+    if (const Change* rows = plan.incoming(trigger->owner)) {
+      return plan.states.now.number("SELECT " + rules.allow_all_of(*rows)) == 0;
+    }
+    return std::ranges::any_of(plan.skipped, [trigger](const Plan::Skipped& each) {
+      return equal_ignoring_case(each.conflict.table, trigger->owner);
+    });
+  };
+  for (auto change = plan.changes.begin(); change != plan.changes.end(); ++change) {
+    const Object* index = after.owner(change->source);
+    if (change->kind != Change::Kind::kRows || !is_full_text(after, *index) ||
+        std::ranges::none_of(triggers_of(after, *index), has_conflict)) {
+      continue;
+    }
+    plan.skipped.push_back({{index->name, "index " + index->name,
+                             "its triggers cannot bring this full-text index up to date, and a "
+                             "table that it indexes has conflicts. After skip, update it yourself"},
+                            change->rows()});
+    now.execute(fmt::format("DELETE FROM {} WHERE {}", plan.notes().name, change->has_id("id")));
+    plan.changes.erase(change);
+    return true;
+  }
+  return false;
+}
+
 bool is_full_text(State& state, const Object& object) {
   return state.is_virtual(object) &&
          is_one_of(state.table(object.name)->module, {"fts3", "fts4", "fts5"});

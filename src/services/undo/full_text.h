@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "services/undo/plan.h"
+#include "services/undo/rules.h"
 
 namespace rqlite::undo {
 
@@ -19,6 +20,11 @@ namespace rqlite::undo {
 //
 // Returns the indexes of the first and the third kind.
 Names plan_full_text(Plan& plan);
+
+// An index that is staged like a table would get back the text of rows that stay as they are. So
+// this makes it a conflict if a table that feeds it has one. Returns whether it has changed the
+// plan.
+bool skip_indexes_of_conflicts(Plan& plan, const Rules& rules);
 
 bool is_full_text(State& state, const Object& object);
 

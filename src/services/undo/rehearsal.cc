@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "common/base/text.h"
+#include "common/sql/scanner.h"
 #include "services/undo/full_text.h"
 #include "services/undo/rules.h"
 #include "services/undo/transaction.h"
+#include "services/undo/trigger_text.h"
 #include "storage/sqlite/sql_writer.h"
 
 namespace rqlite::undo {
@@ -23,11 +27,30 @@ std::uint64_t digest_of_rows(State& state, const std::string& query) {
   return sum;
 }
 
+// Otherwise the index chooses new rowids, which mean nothing.
+bool triggers_name_rowids(const State& state, const Object& index) {
+  return std::ranges::any_of(triggers_of(state, index), [&index](const Object* trigger) {
+    const std::string text = TriggerText(*trigger).only_for({index.owner});
+    sql::Scanner scanner(text);
+    std::string_view last;
+    for (auto word = scanner.next(); !word.empty(); last = std::exchange(word, scanner.next())) {
+      if (last != "." && is_one_of(sql::unquoted(word), {"rowid", "docid", "oid", "_rowid_"})) {
+        return true;
+      }
+    }
+    return false;
+  });
+}
+
 // Covers the rows of an index. If it stores none, covers its documents' ids and how often each term
 // occurs: to list each occurrence would take as long as a rebuild.
-std::uint64_t digest_of(State& state, const Object& index, const std::string& prefix) {
+std::uint64_t digest_of(State& state, const Object& index, const Plan& plan) {
+  const std::string& prefix = plan.prefix;
   const Table& table = *state.table(index.name);
-  if (table.has_rows()) return digest_of_rows(state, "SELECT rowid, * FROM " + in_main(index.name));
+  if (table.has_rows()) {
+    const char* rowid = triggers_name_rowids(plan.states.after, index) ? "rowid, " : "";
+    return digest_of_rows(state, fmt::format("SELECT {}* FROM {}", rowid, in_main(index.name)));
+  }
   const bool is_fts5 = table.module == "fts5";
   state.execute(fmt::format(
       "PRAGMA query_only = OFF; CREATE VIRTUAL TABLE temp.{}terms USING {}(main, {}{})", prefix,
@@ -71,8 +94,7 @@ Names rehearse(const Plan& plan, const WrittenTables& written, Past& past) {
   // An index writes its pending terms at a savepoint.
   scratch.execute("SAVEPOINT flushed");
   for (const Object* index : triggered) {
-    if (digest_of(scratch, *index, plan.prefix) == digest_of(before, *index, plan.prefix) &&
-        attempt.ok()) {
+    if (digest_of(scratch, *index, plan) == digest_of(before, *index, plan) && attempt.ok()) {
       unreversed.erase(index->owner);
     }
   }

@@ -11,6 +11,7 @@
 #include "services/undo/adoptions.h"
 #include "services/undo/dropped_columns.h"
 #include "services/undo/earlier_undos.h"
+#include "services/undo/full_text.h"
 #include "services/undo/migrated_keys.h"
 #include "services/undo/parents.h"
 #include "services/undo/preview.h"
@@ -52,8 +53,8 @@ Result<Report> Undo::prepare() {
   now_->execute("BEGIN");
   do {
     mark_conflicts();
-  } while (attempt_.ok() &&
-           (realign_tables() || keep_later_rows(*plan_, *rules_) || give_up_migration()));
+  } while (attempt_.ok() && (realign_tables() || keep_later_rows(*plan_, *rules_) ||
+                             give_up_migration() || skip_indexes_of_conflicts(*plan_, *rules_)));
   RETURN_IF_ERROR(attempt_.status());
   Report report = preview(*plan_, *rules_);
   now_->execute("COMMIT");

@@ -174,6 +174,36 @@ TEST(FullTextTest, RowThatWasHiddenFromTheIndexStaysHidden) {
   EXPECT_EQ(db.rows("SELECT a FROM f('word OR secret')"), "word");
 }
 
+TEST(FullTextTest, IndexThatChoosesItsRowidsFollowsItsTriggers) {
+  const std::string add = "INSERT INTO f SELECT new.id, new.a WHERE NOT new.is_private;";
+  Timeline db(
+      "CREATE TABLE t (id TEXT PRIMARY KEY, a, is_private);"
+      "CREATE VIRTUAL TABLE f USING fts5(id UNINDEXED, a);"
+      "CREATE TRIGGER i AFTER INSERT ON t BEGIN " +
+          add +
+          " END;"
+          "CREATE TRIGGER u AFTER UPDATE ON t BEGIN DELETE FROM f WHERE id = old.id;" +
+          add +
+          " END;"
+          "INSERT INTO t VALUES ('a', 'secret', 0), ('b', 'word', 0)",
+      {"UPDATE t SET a = 'wrong' WHERE id = 'a'"});
+  db.later("UPDATE t SET is_private = 1 WHERE id = 'a'");
+  EXPECT_EQ(db.undo_and_list_conflicts(), "");
+  EXPECT_EQ(db.rows("SELECT * FROM f"), "b,word");
+}
+
+TEST(FullTextTest, IndexIsSkippedWithItsTable) {
+  Timeline db(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a); CREATE VIRTUAL TABLE f USING fts5(a);"
+      "CREATE TRIGGER u AFTER UPDATE OF a ON t BEGIN UPDATE f SET a = new.a WHERE rowid = old.id; "
+      "END;"
+      "INSERT INTO t VALUES (1, 'secret'); INSERT INTO f VALUES ('secret')",
+      {"ALTER TABLE t ADD COLUMN z; UPDATE t SET a = 'redacted'"});
+  db.later("UPDATE t SET z = 1");
+  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+  EXPECT_EQ(db.rows("SELECT t.a, f.a FROM t, f"), "redacted,redacted");
+}
+
 TEST(FullTextTest, TriggerSeesThatALaterWriteHasHiddenTheFolder) {
   const auto if_shown = [](const std::string& row) {
     return " ON t WHEN (SELECT NOT hidden FROM folders WHERE id = " + row + ".folder) BEGIN ";
