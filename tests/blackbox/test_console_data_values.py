@@ -54,14 +54,14 @@ def test_filter_follows_the_spelling_of_the_column(data):
     grid = data("""CREATE TABLE t(n INTEGER PRIMARY KEY, django, iso, day, createdAt, rails, price TEXT, csv,
             amount_due INTEGER);
         INSERT INTO t VALUES
-        (1, '2026-05-01 12:00:00', '2026-05-01T14:00:00.000+02:00', '2026-05-01', 1777636800000, 't', '9.50',
+        (1, '2026-05-01 12:00:00', '2026-05-01T12:00:00.000+00:00', '2026-05-01', 1777636800000, 't', '9.50',
             5, 2460000),
-        (2, '2026-05-02 12:00:00', '2026-05-02T14:00:00.000+02:00', '2026-05-02', 1777723200000, 'f', '100',
+        (2, '2026-05-02 12:00:00', '2026-05-02T12:00:00.000+00:00', '2026-05-02', 1777723200000, 'f', '100',
             'N/A', 1500)""", "t")
     assert grid.column(9) == ["2460000", "1500"]
     for *condition, ids in (
             ("django", "=", "2026-05-01 12:00", "1"), ("django", "≥", "2026-05-02T12:00:00Z", "2"),
-            ("iso", "=", "2026-05-01 12:00Z", "1"), ("iso", ">", "2026-05-01 14:00", "2"),
+            ("iso", "=", "2026-05-01 14:00+02:00", "1"), ("iso", ">", "2026-05-01 12:00", "2"),
             ("day", "≥", "2026-05-02 00:00", "2"), ("day", "≥", "2026-05-01 00:10", "2"),
             ("day", "=", "2026-05-01", "1"), ("rails", "≠", "true", "2"), ("amount_due", ">", "5000", "1")):
         grid.filter(*condition)
@@ -74,6 +74,14 @@ def test_filter_follows_the_spelling_of_the_column(data):
             ("csv", "≠", "2,000", "holds numbers")):
         grid.filter(*condition)
         assert why in grid.trouble(), condition
+
+
+def test_filter_refuses_what_it_cannot_convert(data):
+    grid = data("""CREATE TABLE t(go, local, ok BOOLEAN);
+        INSERT INTO t VALUES('2026-05-01 12:00:00 +0000 UTC', '2026-01-01 12:00:00+01:00', 'Y')""", "t")
+    for condition in (("go", "<", "5/2/2026"), ("ok", "≠", "true"), ("local", "≠", "2026-07-01 12:00+02:00")):
+        grid.filter(*condition)
+        assert "single quotes" in grid.trouble(), condition
 
 
 def test_search_finds_times_as_they_are_shown(data):

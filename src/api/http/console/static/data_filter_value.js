@@ -43,17 +43,25 @@ function numberFor(column, content, text) {
 }
 
 /** @param {Column} column @param {string} sample @param {string} operator @param {string} text */
-function textFor({affinity}, sample, operator, text) {
+function textFor({affinity, declared}, sample, operator, text) {
   if (parseDate(sample) !== undefined) {
     if (parseDate(text) === undefined) throw new Error(`${ENTER_DATE}, or use “starts with”. ${AS_TEXT}`);
+    // Daylight saving time gives such a column several offsets.
+    if (text.includes(":") && /[+-](?!00:00)\d\d:\d\d$/.test(sample)) {
+      throw new Error(`This column holds local times, so compare it with a day. ${AS_TEXT}`);
+    }
     return parse("text", inFormOf(text, sample));
+  }
+  const boolean = booleanIn(text, sample);
+  if (boolean) return parse("text", boolean);
+  if (/DATE|TIME|^BOOL/i.test(declared) || /^\d{4}-\d\d-\d\d[ T]\d/.test(sample)) {
+    throw new Error(`This column holds text such as “${sample}”. ${AS_TEXT}`);
   }
   const isNumber = [text, sample].some((each) => guessType(each, "numeric") !== "text");
   if (ORDERINGS.includes(operator) && (isNumber || parseDate(text) !== undefined)) {
     throw new Error(`This column holds text, which sorts by its characters. ${AS_TEXT}`);
   }
-  const boolean = booleanIn(text, sample);
-  return boolean ? parse("text", boolean) : parse(guessType(text, affinity), text);
+  return parse(guessType(text, affinity), text);
 }
 
 /** @param {Content} content */
