@@ -13,10 +13,9 @@ namespace {
 using enum Argument::Type;
 
 constexpr Argument kSql{"sql", kText, true, "SQLite statements, separated by semicolons."};
-constexpr Argument kParams{
-    "params", kValues, false,
-    "A JSON list with the values for the ? placeholders of a single statement, such as [7, "
-    "\"Ann\", null]. A string such as x'00ff' is a BLOB."};
+constexpr Argument kParams{"params", kValues, false,
+                           "The values for the ? placeholders of a single statement, such as [7, "
+                           "\"Ann\", null]. A string such as x'00ff' is a BLOB."};
 constexpr Argument kWriteName{"write", kText, true,
                               "The name from write or history, such as 4711 or 4711.37. A range "
                               "such as 4711-4720 covers only your own calls of write."};
@@ -100,10 +99,14 @@ JsonTree of_type(std::string_view type) {
 }
 
 JsonTree schema_of(const Argument& argument) {
-  // A list of values is declared as a string, because some clients refuse items of several types.
   JsonTree schema = of_type(argument.type == kCount    ? "integer"
                             : argument.type == kSwitch ? "boolean"
+                            : argument.type == kValues ? "array"
                                                        : "string");
+  if (argument.type == kValues) {
+    schema["items"]["anyOf"] = JsonTree::array(
+        {of_type("string"), of_type("number"), of_type("boolean"), of_type("null")});
+  }
   schema["description"] = argument.description;
   return schema;
 }
@@ -126,6 +129,7 @@ JsonTree definition_of(const Tool& tool) {
     if (argument.is_required) required.emplace_back(argument.name);
   }
   if (!required.empty()) input["required"] = JsonTree::array(std::move(required));
+  input["additionalProperties"] = false;
 
   JsonTree definition = JsonTree::record();
   definition["name"] = tool.name;
