@@ -53,7 +53,7 @@ def lines(statements):
     return "".join(each + (";\n" if each[0] != "." else "\n") for each in statements)
 
 
-@pytest.mark.parametrize("rest", ["WHERE p REGEXP '1'", ", generate_series(1, 1)", "ORDER BY p COLLATE uint"])
+@pytest.mark.parametrize("rest", ["WHERE p REGEXP '1'", ", fsdir('.')", "ORDER BY p COLLATE uint"])
 def test_missing_extension_ends_the_request(node, rest):
     statements = [f"CREATE TABLE copy AS SELECT * FROM child {rest}", "DELETE FROM child"]
     [result] = post(node, "/db/script", statements).results
@@ -61,7 +61,7 @@ def test_missing_extension_ends_the_request(node, rest):
 
 
 @pytest.mark.parametrize("use", ["1 REGEXP 1", "sha3(1)", "'a' < 'b' COLLATE uint",
-                                 "(SELECT 1 FROM generate_series(1, 1))"])
+                                 "(SELECT 1 FROM fsdir('.'))"])
 def test_missing_extension_ends_the_request_wherever_it_is_used(node, use):
     view = f"CREATE VIEW v AS SELECT {use} AS a"
     places = [[view, "INSERT INTO x SELECT * FROM v"],
@@ -209,7 +209,7 @@ def test_stopped_script_runs_no_command(node, shell, tmp_path, command):
     [".backup /nonexistent/copy"], [".dump"], [".save copy"], [".open scratch"], [".back copy"],
     [".bail yes"], [".read '|cat a.sql'"], [".once --bom copy.csv"],
     ["CREATE TABLE copy AS SELECT * FROM child WHERE p REGEXP '1'"],
-    [".forcewrites on", "CREATE TABLE copy AS SELECT * FROM child, GENERATE_SERIES(1, 1)"],
+    [".forcewrites on", "CREATE TABLE copy AS SELECT * FROM child, FSDIR('.')"],
     [".once /dev/full", "SELECT * FROM child"],
     ["BEGIN", ".output /dev/full", "SELECT * FROM child", ".output stdout"],
     ["BEGIN", "DROP TABLE copy", "CREATE TABLE copy AS SELECT * FROM child", "COMMIT"],

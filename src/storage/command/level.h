@@ -106,6 +106,8 @@ constexpr bool extensions_draw_new_bytes(std::uint32_t level) { return level >= 
 constexpr bool hides_known_views(std::uint32_t level) { return level >= kSixthLevel; }
 // Requests may have the flag `is_of_tool` (request.h).
 constexpr bool marks_tool_requests(std::uint32_t level) { return level >= kSixthLevel; }
+// SQL has vectors, percentiles and generate_series (sqlite/functions/added_functions.h).
+constexpr bool has_added_functions(std::uint32_t level) { return level >= kSixthLevel; }
 // A snapshot says which entry last changed the database, and where a restored database came from
 // (Replacement::origin).
 constexpr bool records_origin(std::uint32_t level) { return level >= kSixthLevel; }

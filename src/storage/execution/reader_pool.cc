@@ -244,6 +244,7 @@ Status ReaderPool::connect(Seat& seat) {
     rules.has_fifth_level_rights = command::allows_harmless_statements(level_);
     rules.shared_foreign_keys = foreign_keys_;
     connection.set_foreign_keys(rules.shared_foreign_keys);
+    connection.offer_added_functions(command::has_added_functions(level_));
     connection.allow_alter_column(command::has_alter_column(level_));
   };
   const std::uint64_t generation = schema_generation_;

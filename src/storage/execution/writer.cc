@@ -121,6 +121,7 @@ void Writer::apply_settings() {
   connection_->hide_history(command::hides_connection_history(settings_.level));
   connection_->hide_known_views(command::hides_known_views(settings_.level));
   connection_->give_extensions_new_bytes(command::extensions_draw_new_bytes(settings_.level));
+  connection_->offer_added_functions(command::has_added_functions(settings_.level));
   connection_->allow_alter_column(command::has_alter_column(settings_.level));
   connection_->honor_late_foreign_keys_off(command::honors_late_foreign_keys_off(settings_.level) &&
                                            own_ && own_->is_native);

@@ -92,6 +92,7 @@ std::string SetAside::reserve(command::Replacement& replacement) {
 
 Status SetAside::prepare(const std::string& path, command::Replacement& replacement,
                          sqlite::CheckDepth depth) {
+  RETURN_IF_ERROR(sqlite::convert_vector_indexes(files_, path, base_vfs_, extensions_));
   RETURN_IF_ERROR(sqlite::check_file(files_, path, depth, base_vfs_, extensions_));
   Result<std::unique_ptr<File>> file = files_.open(path, FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();

@@ -175,6 +175,10 @@ void Authorizer::check_rights(bool checks) {
   rqlite_ask_for_rights(database_, checks ? 1 : 0, merges_views ? 1 : 0, reads_all ? 1 : 0);
 }
 
+std::string Authorizer::denial_of_reading(const std::string& table) const {
+  return limits_ ? denial_of_action(*limits_, kRqliteRead, table.c_str(), nullptr, false) : "";
+}
+
 bool Authorizer::creates_nothing(int action, const char* name, const char* schema) const {
   if (!rules_.has_fifth_level_rights || rqlite_authorizes_own_text(database_) == 0) return false;
   // Each CREATE reports this first, and then what it creates. SQLite itself refuses a client's

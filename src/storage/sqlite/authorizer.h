@@ -94,6 +94,8 @@ class Authorizer {
 
   void limit_user(std::optional<UserLimits> limits) { limits_ = limits; }
   [[nodiscard]] bool is_limited() const { return limits_.has_value(); }
+  // For a table that a running statement names in a value. Empty if the user may read it.
+  [[nodiscard]] std::string denial_of_reading(const std::string& table) const;
   // While this is on, what SQLite compiles is a client's statement. Otherwise it may still compile
   // those of a virtual table.
   void check_rights(bool checks);

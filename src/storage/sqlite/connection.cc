@@ -158,11 +158,24 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
     return {Fault::kStorage, "the file cannot be written"};
   }
   bell_.database = database_;
-  if (Error error = execute(pragmas); !error.ok()) return error;
+  const auto add_missing = [this] {
+    return error_of(added_functions_.add(database_, &authorizer_));
+  };
+  // Before the schema is read, if possible: afterwards, SQLite must read it again.
+  if (Error error = extensions.empty() ? add_missing() : Error(); !error.ok()) return error;
+  if (Error error = execute(pragmas); !error.ok()) {
+    if (!added_functions_.are_added() || !error.text.starts_with("malformed database schema")) {
+      return error;
+    }
+    // It may use an extension's function of the same name, which a checkpoint does not need.
+    offer_added_functions(false);
+    if (error = execute(pragmas); !error.ok()) return error;
+  }
   // Before the extensions, because one of them may have real ones.
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
   // Before the server's own functions, so that no extension can replace these.
   if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
+  if (Error error = extensions.empty() ? Error() : add_missing(); !error.ok()) return error;
   authorizer_.attach(database_, writer);
   sqlite3_set_authorizer(
       database_,
@@ -371,6 +384,13 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
              fmt::format("a statement that writes cannot read {}", noted.reads_own)};
     return {};
   }
+  if (noted.first_written.starts_with("sqlite_") && prepared.has_value()) {
+    const Status status = added_functions_.check_definition(database_, prepared.sql());
+    if (!status.ok()) {
+      error = {.fault = Fault::kStatement, .text = status.text(), .codes = kGenericError};
+      return {};
+    }
+  }
   if (refuses_quoted_strings_ && !internal_ && prepared.has_value()) {
     error = check_quoted_names(prepared.sql());
     if (!error.ok()) return {};
@@ -527,6 +547,13 @@ void Connection::hide_known_views(bool hides) { rqlite_hide_known_views(database
 
 void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);
+}
+
+void Connection::offer_added_functions(bool offers) {
+  if (offers == added_functions_.are_added()) return;
+  // Without memory for them, this member would apply entries differently.
+  CHECK((offers ? added_functions_.add(database_, &authorizer_)
+                : added_functions_.remove(database_)) == SQLITE_OK);
 }
 
 void Connection::honor_late_foreign_keys_off(bool honors) {

@@ -21,6 +21,7 @@
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/extensions.h"
+#include "storage/sqlite/functions/added_functions.h"
 #include "storage/sqlite/meter.h"
 #include "storage/sqlite/randomness.h"
 #include "storage/sqlite/statement.h"
@@ -187,6 +188,9 @@ class Connection {
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
+  // Whether SQL has the functions of functions/added_functions.h, as it has at first. Precondition
+  // of a change: is_autocommit().
+  void offer_added_functions(bool offers);
   // While this is on, PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores, keeps
   // DROP TABLE from deleting or changing the rows that refer to the table.
   void honor_late_foreign_keys_off(bool honors);
@@ -344,6 +348,7 @@ class Connection {
   std::optional<Meter> meter_;        // from set_up() on
   RqliteFields fields_{};             // likewise
   Authorizer authorizer_;
+  AddedFunctions added_functions_;
   bool limits_rows_ = false;
   bool refuses_quoted_strings_ = false;
   EntryRandom random_;

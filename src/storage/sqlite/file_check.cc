@@ -14,6 +14,8 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "storage/sqlite/functions/added_functions.h"
+#include "storage/sqlite/functions/vector_functions.h"
 #include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/schema_check.h"
 
@@ -189,7 +191,7 @@ Status check_beside_unknown_indexes(sqlite3* database, const std::string& path,
   sqlite3_collation_needed(database, nullptr, &add_stand_in_collation);
   if (const Status pages = run_check(database, "quick_check(1)", path); !pages.ok()) {
     if (lacks_extension(pages.text())) return pages;  // a table needs it, too
-    // libSQL's vector indexes lack their entries. SQLite would use them to count the table's rows.
+    // SQLite would use an index that lacks entries to count the table's rows.
     return {pages.code(), fmt::format("{}. Drop the indexes that need an extension first: {}",
                                       pages.text(), fmt::join(*unknown, ", "))};
   }
@@ -203,13 +205,13 @@ Status check_beside_unknown_indexes(sqlite3* database, const std::string& path,
   return {};
 }
 
-Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
-                     const Extensions& extensions) {
+Result<Database> open_untrusted(const std::string& path, bool is_written, const char* base_vfs,
+                                const Extensions& extensions) {
   sqlite3* opened = nullptr;
-  int code =
-      sqlite3_open_v2(immutable_uri(path).c_str(), &opened,
-                      SQLITE_OPEN_READONLY | SQLITE_OPEN_URI | SQLITE_OPEN_NOMUTEX, base_vfs);
-  const Database database(opened, &close_with_extensions);
+  const int mode = is_written ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY | SQLITE_OPEN_URI;
+  int code = sqlite3_open_v2((is_written ? path : immutable_uri(path)).c_str(), &opened,
+                             mode | SQLITE_OPEN_NOMUTEX, base_vfs);
+  Database database(opened, &close_with_extensions);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
 
   // Makes SQLite parse triggers, and accept what SQL alone can do to a virtual table.
@@ -225,6 +227,8 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   if (const Error error = load_extensions(opened, extensions); !error.ok()) {
     return status_of(error, "check " + path);
   }
+  code = AddedFunctions().add(opened);
+  if (code != SQLITE_OK) return status_of_check(opened, code, path);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
   // CHECK constraints are not checked: SQLite can read values that violate them.
   const std::string settings = fmt::format(
@@ -233,9 +237,16 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
       kCacheKiB);
   code = sqlite3_exec(opened, settings.c_str(), nullptr, nullptr, nullptr);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
+  return database;
+}
 
+Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
+                     const Extensions& extensions) {
+  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+  if (!database.ok()) return database.error();
+  sqlite3* const opened = database->get();
   std::string fault;
-  code = find_edited_row(opened, fault);
+  const int code = find_edited_row(opened, fault);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
   if (!fault.empty()) return invalid_data(fault);
 
@@ -245,7 +256,48 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
                                          : checked;
 }
 
+// Nullopt unless the file has libSQL's list of vector indexes. Each lies in "<name>_shadow".
+std::optional<std::string> conversion_steps(const std::string& path, const char* base_vfs,
+                                            const Extensions& extensions) {
+  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+  if (!database.ok()) return std::nullopt;
+  sqlite3_stmt* row = nullptr;
+  sqlite3_prepare_v2(database->get(),
+                     "SELECT s.name, sql FROM libsql_vector_meta_shadow JOIN sqlite_schema s "
+                     "USING (name) WHERE type = 'index'",
+                     -1, &row, nullptr);
+  const Prepared statement(row, &sqlite3_finalize);
+  if (row == nullptr) return std::nullopt;
+  const auto text = [row](int column) -> std::string {
+    const auto* value = reinterpret_cast<const char*>(sqlite3_column_text(row, column));
+    return value != nullptr ? value : "";
+  };
+  std::string steps;
+  while (sqlite3_step(row) == SQLITE_ROW) {
+    // One that this server cannot create would keep a dump from being restored.
+    const Result<std::optional<VectorIndex>> index = VectorIndex::parse(text(1));
+    const bool works = index.ok() && (!*index || column_of(database->get(), **index).ok());
+    steps += fmt::format("{} {}; DROP TABLE IF EXISTS {};", works ? "REINDEX" : "DROP INDEX",
+                         sql::quoted_name(text(0)), sql::quoted_name(text(0) + "_shadow"));
+  }
+  return steps;
+}
+
 }  // namespace
+
+Status convert_vector_indexes(FileSystem& files, const std::string& path, const char* base_vfs,
+                              const Extensions& extensions) {
+  if (!check_header(files, path, false).ok()) return {};
+  const std::optional<std::string> steps = conversion_steps(path, base_vfs, extensions);
+  if (!steps) return {};
+  const Result<Database> database = open_untrusted(path, true, base_vfs, extensions);
+  if (!database.ok()) return database.error();
+  // The caller syncs the file, or deletes it after an error.
+  const std::string script = "PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF; BEGIN;" + *steps +
+                             "DROP TABLE libsql_vector_meta_shadow; COMMIT";
+  const int code = sqlite3_exec(database->get(), script.c_str(), nullptr, nullptr, nullptr);
+  return code == SQLITE_OK ? Status() : status_of_check(database->get(), code, path);
+}
 
 Status check_file(FileSystem& files, const std::string& path, CheckDepth depth,
                   const char* base_vfs, const Extensions& extensions) {

@@ -37,4 +37,10 @@ Status check_file(FileSystem& files, const std::string& path,
                   CheckDepth depth = CheckDepth::kIndexes, const char* base_vfs = nullptr,
                   const Extensions& extensions = {});
 
+// Call it before the check of a file from outside, which it may change. libSQL leaves its vector
+// indexes without entries, so SQLite would count no rows in their tables. This fills them, and
+// drops libSQL's own tables for them. It leaves any other file alone, even an invalid one.
+Status convert_vector_indexes(FileSystem& files, const std::string& path, const char* base_vfs,
+                              const Extensions& extensions);
+
 }  // namespace rqlite::sqlite

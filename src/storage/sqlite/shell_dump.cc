@@ -77,6 +77,7 @@ Result<std::string> run(const std::string& sql, const std::string& path,
   if (const Error error = load_extensions(opened, extensions); !error.ok()) {
     return status_of(error, "load extensions");
   }
+  if (AddedFunctions().add(opened) != SQLITE_OK) return error_in(opened);
   // Nothing in this file has to survive a crash.
   if (sqlite3_exec(opened, "PRAGMA synchronous=OFF", nullptr, nullptr, nullptr) != SQLITE_OK) {
     return error_in(opened);

@@ -151,7 +151,18 @@ std::string RandomStatements::control() {
 }
 
 std::string RandomStatements::odd() {
-  switch (random_.below(19)) {
+  switch (random_.below(23)) {
+    case 19:
+      return "CREATE TABLE IF NOT EXISTS points(v F32_BLOB(2) CHECK(v <> vector('[0,0]')));"
+             "CREATE INDEX IF NOT EXISTS near ON points(libsql_vector_idx(v))";
+    case 20:
+      return "INSERT INTO points SELECT vector(json_array(value, " + number(9) +
+             (random_.chance(0.2) ? ", 1" : "") + ")) FROM generate_series(0, 3)";
+    case 21:
+      return "INSERT INTO log SELECT median(id), count(*) FROM vector_top_k('near', '[1,2]', 3)";
+    case 22:
+      return "INSERT INTO log SELECT percentile(value, 90), 0 FROM generate_series(1, " +
+             number(99) + ")";
     case 16:
       return "INSERT " + conflict() + "INTO strict VALUES(1, " + number(9) + "), ('one', " +
              number(9) + ")";

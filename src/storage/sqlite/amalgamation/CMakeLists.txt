@@ -51,6 +51,17 @@ file(READ ${copy} source)
 # Writes the file only if it differs, so configuring again compiles nothing.
 file(CONFIGURE OUTPUT ${CMAKE_SOURCE_DIR}/build/sqlite/sqlite3_patched.c CONTENT "${math_names}${source}" @ONLY)
 
+# SQLite's percentile functions, for added_functions.c. Its option for them would add them at all cluster levels.
+string(FIND "${source}" "#if defined(SQLITE_ENABLE_PERCENTILE)" begin)
+string(FIND "${source}" "/****** End of percentile family of functions ******/" end)
+if(begin LESS 0 OR end LESS begin)
+  message(FATAL_ERROR "${folder}/sqlite3.c has its percentile functions in another form.")
+endif()
+math(EXPR length "${end} - ${begin}")
+string(SUBSTRING "${source}" ${begin} ${length} percentile)
+string(REPLACE "defined(SQLITE_ENABLE_PERCENTILE)" "1" percentile "${percentile}")
+file(CONFIGURE OUTPUT ${CMAKE_SOURCE_DIR}/build/sqlite/sqlite3_percentile.c CONTENT "${percentile}#endif\n" @ONLY)
+
 # The same compiler and flags in every preset: the compiler cache then needs one object for all, tests
 # run at a bearable speed, and sanitizers leave SQLite alone, whose unlocked reads of shared memory
 # they would report. -O3 and link-time optimisation make SQLite no faster, but slower to build.

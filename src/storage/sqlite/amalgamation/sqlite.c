@@ -128,6 +128,7 @@ static void randomness_for_extensions(int size, void *to);
 #include "table_list.c"  // uses compile_error.c
 #include "taken_ids.c"
 #include "wal_lock.c"  // uses pending_commits.c
+#include "added_functions.c"  // uses meter.c
 
 // These give way to src/storage/sqlite/randomness.cc, where that is linked in.
 #undef sqlite3_randomness

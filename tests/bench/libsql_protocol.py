@@ -1,6 +1,6 @@
 """One read and one insert through libSQL's protocol, as a ratio to the same through /db/, on 64 connections.
 
-Usage: libsql.py RQLITED [--against RQLITED] [--seconds 1] [--rounds 9]
+Usage: libsql_protocol.py RQLITED [--against RQLITED] [--seconds 1] [--rounds 9]
 --against takes an absolute path. Each figure is the median of its rounds."""
 import argparse
 import statistics
