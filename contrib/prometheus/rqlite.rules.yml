@@ -164,6 +164,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.task }} fails again and again on {{ $labels.instance }}"
+      # Every node with the file knows when a job is due, and a restart forgets its successes.
+      - alert: RqliteJobOverdue
+        expr: >-
+          max by (job, name) (rqlite_job_last_due_timestamp_seconds)
+          - max by (job, name) (max_over_time(rqlite_job_last_success_timestamp_seconds[8d])) > 300
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scheduled job {{ $labels.name }} of {{ $labels.job }} fails or does not run"
       - alert: RqliteCertificateExpires
         expr: >-
           rqlite_http_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -84,6 +84,7 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("request-memory", &options.request_memory,
             "Total memory limit in bytes for large requests and results; 0 means half of the "
             "memory, at most 4 GiB");
+  flags.add("jobs", &options.jobs, "JSON file with SQL that the leader runs at intervals");
   flags.add("cdc-config", &options.cdc_config,
             "Destination for change data capture: a URL, stdout, or the path of a JSON "
             "configuration file. If not set, changes are not captured");

@@ -41,7 +41,7 @@ constexpr std::array kFlagGroups{
               "-auth users.json -http-cert cert.pem -http-key key.pem"},
     FlagGroup{"Database",
               "fk db- history request- auto-vacuum auto-optimize extensions vacuum- write-timeout "
-              "transaction- cdc- ",
+              "transaction- cdc- jobs ",
               "-fk -history 30d"},
     FlagGroup{"Backups", "auto-backup auto-restore ",
               "-auto-backup backup.json -auto-restore restore.json"},

@@ -64,10 +64,11 @@ void say_received(int number) {
   log("rqlited", "received signal \"{}\"", number == SIGINT ? "interrupt" : "terminated");
 }
 
-// SIGHUP reloads the files for authentication. Without any, it ends the process, as by default,
-// except under a service manager: `systemctl reload` must not stop a node.
+// SIGHUP reloads the files for authentication and jobs. Without any, it ends the process, as by
+// default, except under a service manager: `systemctl reload` must not stop a node.
 sigset_t block_hangup_too(sigset_t signals, const Options& options) {
-  if (!options.has_auth() && std::getenv("NOTIFY_SOCKET") == nullptr) return signals;
+  const bool has_files = options.has_auth() || !options.jobs.empty();
+  if (!has_files && std::getenv("NOTIFY_SOCKET") == nullptr) return signals;
   sigaddset(&signals, SIGHUP);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGHUP, SIG_DFL);  // an ignored signal, as under nohup, is never pending
@@ -100,6 +101,7 @@ bool serve_until_stop(Node& node, const sigset_t& signals,
     if (is_early && number != SIGHUP) continue;
     looked_at = clock.now();
     node.look_at_users_file(number == SIGHUP);
+    if (number == SIGHUP) node.reload_jobs();
     if (node.has_old_cluster(stop_is_wanted)) break;
   }
   return false;

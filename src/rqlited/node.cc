@@ -133,6 +133,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       cannot_fail(ignore_time_zone),
       cannot_fail([this] { shares_ = plan_open_files(options_); }),
       [this] { return start_profiles(); },
+      [this] { return jobs_.open(); },
       [this] { return take_directory(); },
       [this] { return read_peers().with_context(kStore); },
       [this] { return open_api(); },
@@ -188,6 +189,8 @@ void Node::finish_start(const std::function<bool()>& stop_is_wanted) {
   backups_.start(*store_, history_.recorder(),
                  [this] { return handover_ && handover_->is_superseded(); });
   teardown_.add(Phase::kServices, [this] { backups_.stop(); });
+  jobs_.start(store_->member(), services_->requests);
+  teardown_.add(Phase::kServices, [this] { jobs_.stop(); });
   has_started_ = true;
 }
 
@@ -247,6 +250,7 @@ monitoring::Components Node::monitored() const {
   components.add(&backups_);
   components.add(&changes_);
   components.add(&history_);
+  components.add(&jobs_);
   components.add(&exported_);
   return components;
 }

@@ -34,6 +34,7 @@
 #include "rqlited/profiles.h"
 #include "rqlited/readiness_wait.h"
 #include "rqlited/recorded_history.h"
+#include "rqlited/scheduled_jobs.h"
 #include "rqlited/second_cluster.h"
 #include "rqlited/services.h"
 #include "rqlited/teardown.h"
@@ -78,6 +79,8 @@ class Node final : private Drain::Node {
   // file. Also logs refused logins.
   // `is_asked`: log the result even if nothing has changed. Call this often.
   void look_at_users_file(bool is_asked);
+  // Only on request, so that no half-edited DELETE runs.
+  void reload_jobs() { jobs_.reload(); }
 
   // Whether this node has found the cluster that it belonged to before it lost its data. Then stop
   // it and start a new Node, which joins that cluster. Call this often; blocks for seconds at most.
@@ -200,6 +203,7 @@ class Node final : private Drain::Node {
   std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
   AutoRestore restore_{options_, extensions_, clock_};
   ExportedMetrics exported_{options_, clock_};
+  ScheduledJobs jobs_{options_.jobs, clock_};
   SecondCluster second_cluster_;
 };
 

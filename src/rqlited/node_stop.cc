@@ -56,6 +56,7 @@ bool Node::is_member() {
 bool Node::has_other_voters() { return store_->member().membership().voters() > 1; }
 
 Drain::Queued Node::drain_queue(Nanos timeout) {
+  jobs_.stop();
   history_.cancel_jobs();
   store_->begin_stop();
   const queue::WriteQueue::Left left = queue_->drain(timeout);

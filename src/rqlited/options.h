@@ -33,7 +33,8 @@ struct Options {
   std::string http_allow_origin;  // as http::origins_in() takes it
   std::string auth;               // path of the credentials file; empty: none
   std::string auth_jwt_key_file;  // empty: no token is accepted
-  std::string node_cert;          // and node_key: both or neither
+  std::string jobs;
+  std::string node_cert;  // and node_key: both or neither
   std::string node_key;
   std::string node_ca_cert;
   bool node_no_verify = false;

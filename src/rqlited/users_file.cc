@@ -29,9 +29,9 @@ Result<TokenKeysFile::Shared> parse_token_keys(const std::string& path, const By
 }  // namespace
 
 UsersFile::UsersFile(const std::string& path, FileSystem& files, const Clock& clock)
-    : AuthFile("credential store", parse_users, path, files, clock) {}
+    : ReloadedFile("credential store", parse_users, path, files, clock) {}
 
 TokenKeysFile::TokenKeysFile(const std::string& path, FileSystem& files, const Clock& clock)
-    : AuthFile("token key set", parse_token_keys, path, files, clock) {}
+    : ReloadedFile("token key set", parse_token_keys, path, files, clock) {}
 
 }  // namespace rqlite::rqlited

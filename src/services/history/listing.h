@@ -40,7 +40,8 @@ struct Write {
   bool is_truncated = false;
 };
 
-// A load may have changed any rows, so `table` and `min_rows` do not exclude it.
+// A load may have changed any rows, so `table` and `min_rows` do not exclude it. Scheduled jobs
+// would hide all other writes, so they need `table`, `author` or `shows_all`.
 struct Filter {
   std::optional<std::string> table = std::nullopt;  // ignores case, as SQLite does
   std::optional<Author> author = std::nullopt;

@@ -46,9 +46,9 @@ std::vector<std::string> FailureLog::take_lines(TimePoint now) {
   std::vector<std::string> lines;
   for (auto& [error, repeats] : errors_) {
     if (repeats.due > now) continue;
-    lines.push_back(fmt::format("{}{} queued statement{} failed (see /db/queue): {}", repeats.count,
-                                repeats.due == TimePoint::min() ? "" : " more",
-                                repeats.count == 1 ? "" : "s",
+    lines.push_back(fmt::format("{}{} {}{} failed (see {}): {}", repeats.count,
+                                repeats.due == TimePoint::min() ? "" : " more", what_,
+                                repeats.count == 1 ? "" : "s", route_,
                                 execution::one_line(error, kLoggedErrorBytesMax)));
     repeats = {.due = now + kInterval};
   }

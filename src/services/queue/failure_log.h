@@ -16,8 +16,8 @@
 
 namespace rqlite::queue {
 
-// Decides what the log says about failed queued writes: each distinct error at once, and then its
-// count once in each kInterval.
+// Decides what the log says about failed writes without a client: each distinct error at once, and
+// then its count once in each kInterval.
 //
 // Bound: beyond kErrorsMax errors at a time, all further ones share a line. Thread-safe.
 class FailureLog {
@@ -25,8 +25,13 @@ class FailureLog {
   static constexpr std::chrono::minutes kInterval{1};
   static constexpr std::size_t kErrorsMax = 100;
 
-  // Counts the errors of a request. Returns whether a line has become due.
+  // The lines name `what` has failed, and the route with the details. Both are constants.
+  explicit FailureLog(const char* what = "queued statement", const char* route = "/db/queue")
+      : what_(what), route_(route) {}
+
+  // These count errors, and return whether a line has become due.
   bool note(const command::RequestResult& result) EXCLUDES(mutex_);
+  bool count(std::string_view error) EXCLUDES(mutex_);
   [[nodiscard]] std::optional<TimePoint> due() EXCLUDES(mutex_);
   // Returns the lines that are due.
   std::vector<std::string> take_lines(TimePoint now) EXCLUDES(mutex_);
@@ -36,8 +41,9 @@ class FailureLog {
     std::uint64_t count = 0;  // since the last line
     TimePoint due = TimePoint::min();
   };
-  bool count(std::string_view error) EXCLUDES(mutex_);
 
+  const char* const what_;
+  const char* const route_;
   Mutex mutex_;
   std::map<std::string, Repeats, std::less<>> errors_ GUARDED_BY(mutex_);
 };

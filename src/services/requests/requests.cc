@@ -172,6 +172,12 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
   run_here(std::move(call), std::nullopt, std::move(then), std::move(at_leader));
 }
 
+void Requests::run_as_leader(Bytes request, Nanos db_timeout, Then then) {
+  if (Status status = has_level(self_, command::kFourthLevel); !status.ok()) return then(status);
+  run_here({std::move(request), {.timeout = db_timeout}, db_timeout}, std::nullopt,
+           std::move(then));
+}
+
 void Requests::run_on_follower(Call call, const forwarding::Forwarder::Terms& way, Then then) {
   const auto kept = std::make_shared<const Call>(std::move(call));
   const auto at_leader = [this, kept, way, then] { forwarder_.run(route_, *kept, way, then); };
@@ -210,6 +216,7 @@ void Requests::run_here(Call call, const std::optional<command::Origin>& origin,
   execution::Query query;
   query.request = std::move(request);
   query.level = terms.level;
+  query.timeout = call.db_timeout;
   if (terms.reads_only || flags.describes)
     return database_.query(std::move(query), client->reads());
   requests::run_here(database_, std::move(query), origin, std::move(client), std::move(elsewhere));

@@ -51,6 +51,10 @@ class Requests {
   // sent again until its outcome is known, even if this node loses its leadership meanwhile.
   void run(Bytes request, const Terms& terms, Then then);
 
+  // The same for this node's own work, which fails unless the node leads. The request may name its
+  // user. Its statements together may run for `db_timeout`.
+  void run_as_leader(Bytes request, Nanos db_timeout, Then then);
+
   // Calls its argument, on any thread, once a write may begin. The write keeps what that is given
   // until it has ended.
   using Lock = std::function<void(UniqueFunction<void(std::shared_ptr<const void>)>)>;
@@ -65,6 +69,7 @@ class Requests {
   struct Call {
     Bytes request;
     Terms terms;
+    Nanos db_timeout{0};  // is not forwarded
   };
 
   static net::Call encode_call(const Call& call);

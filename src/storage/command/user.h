@@ -7,6 +7,9 @@
 
 namespace rqlite::command {
 
+// The name of a scheduled job follows it. No user of the credentials file has a colon.
+inline constexpr BytesView kJobUserStart = "job:";
+
 // Who has sent a request. From cluster level 4 on, the request carries it into the log, so that no
 // member's credentials file decides what is stored.
 struct UserView {
@@ -14,6 +17,7 @@ struct UserView {
   BytesView limits;  // an encoded sqlite::UserLimits; empty: none
 
   [[nodiscard]] bool is_limited() const { return !limits.empty(); }
+  [[nodiscard]] bool is_job() const { return name.starts_with(kJobUserStart) && !is_limited(); }
   // Whether the limits allow no write at all.
   [[nodiscard]] bool may_only_read() const {
     return is_limited() && !sqlite::UserLimits(limits).allows_writes();

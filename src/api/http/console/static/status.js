@@ -148,6 +148,18 @@ function showFigures() {
     ? "This node knows no leader at the moment, so nothing can be written." : null);
 }
 
+function showJobs() {
+  const {jobs = {}, node, store} = nodeStatus;
+  const between = (from, to) => duration(Math.max(0, Date.parse(to) - Date.parse(from)));
+  const rows = Object.entries(jobs).map(([name, job]) => [
+    name, `in ${between(node.current_time, job.next_due)}`,
+    job.last_success ? `${between(job.last_success, node.current_time)} ago` : "none on this node",
+    job.rows, element("span", {class: "error"}, job.error)]);
+  const title = store?.raft?.state === "Leader" ? "Jobs" : "Jobs (only the leader runs them)";
+  renew(byId("jobs"), ...(rows.length ? [element("h2", {}, title),
+    table(["Job", "Next run", "Last success", "Rows", "Error"], rows, "Jobs")] : []));
+}
+
 // "raft.term" and its value, for each value in the tree.
 function flatten(tree, path = "") {
   return Object.entries(tree ?? {}).flatMap(([name, value]) => {
@@ -228,6 +240,7 @@ async function refreshStatus() {
     throw error;
   }
   showFigures();
+  showJobs();
   showSections();
   // Not before: a user without the permission would be asked for two logins.
   chartsLoop ??= repeat("metrics", METRICS_MS, refreshCharts);

@@ -1,0 +1,100 @@
+#include "services/jobs/job.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/duration.h"
+#include "common/base/text.h"
+#include "common/json/json_view.h"
+#include "common/sql/statements.h"
+#include "services/requests/statements.h"
+#include "storage/command/user.h"
+
+namespace rqlite::jobs {
+namespace {
+
+using json::JsonView;
+using namespace std::chrono_literals;
+
+bool is_name(std::string_view text) {
+  constexpr std::size_t kBytesMax = 64;
+  return !text.empty() && text.size() <= kBytesMax && percent_encode(text) == text;
+}
+
+Status read_duration(JsonView value, Nanos least, Nanos& to) {
+  const std::optional<Nanos> duration = parse_long_duration(value.string().value_or(""));
+  if (!duration) return invalid(R"(must be a duration such as "30s", "5m", "24h" or "7d")");
+  to = *duration;
+  return to >= least ? Status() : invalid("must be at least " + format_duration(least));
+}
+
+Status read_sql(JsonView value, Job& job) {
+  const std::vector<JsonView> texts = value.is_array() ? value.elements() : std::vector{value};
+  // With `native`, only a statement that changes rows counts any, so `repeat` ends.
+  requests::StatementsWriter writer(
+      {.transaction = texts.size() > 1, .unified = true, .native = true});
+  writer.set_user({.name = std::string(command::kJobUserStart) + job.name, .limits = {}});
+  const Status wrong = invalid("must be one statement, or a list of single statements");
+  for (const JsonView each : texts) {
+    const std::string text = each.string().value_or("");
+    const std::vector<std::string_view> statements = sql::split_statements(text);
+    if (statements.size() != 1) return wrong;
+    writer.begin_statement(statements.front());
+  }
+  requests::Statements statements = writer.finish();
+  if (statements.count == 0) return wrong;
+  if (const std::string why = requests::refusal(statements, ""); !why.empty()) return invalid(why);
+  job.request = std::move(statements.encoded);
+  return {};
+}
+
+Status read_key(const std::string& key, JsonView value, Job& job) {
+  if (key == "name") return {};
+  if (key == "every") return read_duration(value, 1s, job.every);
+  if (key == "offset") return read_duration(value, 0s, job.offset);
+  if (key == "timeout") return read_duration(value, 1ms, job.timeout);
+  if (key == "sql") return read_sql(value, job);
+  if (key != "repeat") return invalid("is none of name, every, offset, sql, repeat and timeout");
+  job.repeats = value.json() == "true";
+  return job.repeats || value.json() == "false" ? Status() : invalid("must be true or false");
+}
+
+Status read_keys(JsonView object, Job& job) {
+  std::set<std::string> keys;
+  for (const auto& [key, value] : object.members()) {
+    const Status read =
+        keys.insert(key).second ? read_key(key, value, job) : invalid("occurs twice");
+    RETURN_IF_ERROR(read.with_context(fmt::format(R"(key "{}")", key)));
+  }
+  for (const char* key : {"every", "sql"}) {
+    if (!keys.contains(key)) return invalid(fmt::format(R"(key "{}": is missing)", key));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<Job>> parse_jobs(std::string_view json) {
+  const Result<JsonView> list = JsonView::parse(json);
+  if (!list.ok()) return list.error();
+  if (!list->is_array()) return invalid("the file must be a list of jobs: [{…}, {…}]");
+  std::vector<Job> jobs;
+  for (const JsonView object : list->elements()) {
+    Job job{.name = object["name"].string().value_or("")};
+    if (!is_name(job.name)) {
+      return invalid(
+          fmt::format(R"(job {}: key "name": must be 1 to 64 letters, digits, "-", "_" or ".")",
+                      jobs.size() + 1));
+    }
+    const bool is_new = std::ranges::find(jobs, job.name, &Job::name) == jobs.end();
+    const Status read = is_new ? read_keys(object, job) : invalid(R"(key "name": is taken)");
+    RETURN_IF_ERROR(read.with_context(fmt::format(R"(job "{}")", job.name)));
+    jobs.push_back(std::move(job));
+  }
+  return jobs;
+}
+
+}  // namespace rqlite::jobs

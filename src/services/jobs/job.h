@@ -1,0 +1,27 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/result.h"
+
+namespace rqlite::jobs {
+
+// docs/guides/jobs.md has the meaning of the keys.
+struct Job {
+  std::string name;  // needs no quoting in a label or a URL
+  Nanos every{0};
+  Nanos offset{0};
+  Nanos timeout{std::chrono::minutes(1)};
+  bool repeats = false;
+  Bytes request = {};  // encoded, with the user "job:<name>"
+};
+
+// An error names the job and the key.
+Result<std::vector<Job>> parse_jobs(std::string_view json);
+
+}  // namespace rqlite::jobs

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "common/base/mutex.h"
+#include "common/base/pause.h"
+#include "common/base/thread.h"
+#include "services/jobs/schedule.h"
+#include "services/queue/failure_log.h"
+
+namespace rqlite::replica {
+class ClusterMember;
+}  // namespace rqlite::replica
+
+namespace rqlite::requests {
+class Requests;
+}  // namespace rqlite::requests
+
+namespace rqlite::jobs {
+
+// Runs the jobs that are due while this node leads, on a thread of its own.
+//
+// Threads: one calls start() and stop(); any may call the rest.
+class Runner {
+ public:
+  explicit Runner(const Clock& clock);  // must outlive it
+  ~Runner() { stop(); }
+
+  void set_jobs(const std::vector<Job>& jobs) EXCLUDES(mutex_);
+  // Both must live until stop().
+  void start(replica::ClusterMember& self, requests::Requests& requests);
+  // Does not wait for a run that is under way. That ends like the write of a client that has left.
+  void stop();
+
+  [[nodiscard]] std::vector<Schedule::State> states() const EXCLUDES(mutex_);
+
+ private:
+  // Returns how long to sleep afterwards.
+  Nanos run_next(replica::ClusterMember& self, requests::Requests& requests) EXCLUDES(mutex_);
+
+  const Clock& clock_;
+  const std::shared_ptr<Pause> pause_;
+  mutable Mutex mutex_;
+  Schedule schedule_ GUARDED_BY(mutex_);
+  queue::FailureLog failures_{"job run", "/status"};
+  Thread thread_;
+};
+
+}  // namespace rqlite::jobs

@@ -1,0 +1,184 @@
+"""Scheduled SQL, with the recipes of docs/guides/jobs.md as they stand there.
+
+JOBS_SECONDS=600 runs the test of a small disk for that long. RQLITE_AT_SCALE=1 deletes a million rows."""
+
+import json
+import os
+import re
+import signal
+import time
+
+import pytest
+
+from disk import MEBI, mount_small, unmount
+from node import ROOT, eventually
+from past import await_recording
+
+GUIDE = (ROOT / "docs/guides/jobs.md").read_text()
+SCHEMA = "".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines()
+EXPIRE, ROLLUP = ({**json.loads(text)[0], "every": "1s"}
+                  for text in re.findall(r"```json\n(.*?)```", GUIDE, re.S))
+[AFTER_ROLLUP] = re.findall(r"`(AND [^`]+)`", GUIDE)
+OLD_ROWS = "INSERT INTO readings(at, value) SELECT value, 1 FROM generate_series(1, {})"
+
+
+@pytest.fixture
+def jobs(home):
+    """Writes the file, and returns the flag."""
+    def write(*all_jobs, encoding="utf-8"):
+        text = json.dumps(all_jobs, indent=1).replace("\n", "\r\n")
+        (home / "jobs.json").write_bytes(text.encode(encoding))
+        return "-jobs", str(home / "jobs.json")
+
+    return write
+
+
+def count(node):
+    return node.client.value("SELECT count(*) FROM readings")
+
+
+def metrics(node):
+    return node.client.send("GET", "/metrics").text
+
+
+def expiry_after_rollup(age="-30 days"):
+    return {**EXPIRE, "sql": EXPIRE["sql"].replace("LIMIT", f"{AFTER_ROLLUP} LIMIT").replace("-30 days", age)}
+
+
+def test_recipes_expire_and_sum_rows_and_a_run_can_be_undone(start_node, jobs):
+    node = start_node(*jobs(expiry_after_rollup(), ROLLUP, encoding="utf-8-sig"))
+    await_recording(node)
+    node.client.must(*SCHEMA, OLD_ROWS.format(11_000),
+                     "INSERT INTO readings VALUES(NULL, unixepoch() + 0.5, 5)")
+    eventually(lambda: count(node) == 1)
+    assert node.client.rows("SELECT sum(count), sum(total) FROM minutes") == [[11_001, 11_005]]
+    eventually(lambda: 'rqlite_job_rows_total{name="expire"} 11000' in metrics(node))
+    status = node.client.status("jobs.expire")
+    assert status["last_success"] and not status["error"]
+
+    def writes(query):
+        return node.client.send("GET", f"/db/history?{query}").json["writes"]
+
+    eventually(lambda: sum(each["rows"] for each in writes("user=job:expire")) == 11_000)
+    assert {each["user"] for each in writes("")} == {""}
+    jobs()
+    node.signal(signal.SIGHUP)
+    eventually(lambda: not node.client.status("jobs"))
+    [last] = writes("table=readings&min_rows=1&limit=1")
+    assert node.client.send("POST", f"/db/undo/{last['write']}").json["restored"] == last["rows"]
+    assert count(node) == 1 + last["rows"]
+
+
+def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
+    node = make_node(*jobs({**EXPIRE, "every": "daily"}))
+    node.fail_to_start()
+    assert 'job "expire": key "every": must be a duration' in node.whole_log()
+    jobs(EXPIRE, encoding="utf-16")
+    node.start()
+    jobs({**ROLLUP, "repeats": True})
+    node.signal(signal.SIGHUP)
+    node.await_log('job "rollup": key "repeats"')
+    assert list(node.client.status("jobs")) == ["expire"]
+
+
+def test_failed_run_stores_nothing_and_is_logged_once(start_node, jobs):
+    endless = "INSERT INTO t SELECT count(*) FROM generate_series(1, 9e18)"
+    pair = ["INSERT INTO t VALUES(1)", "DELETE FROM u"]
+    node = start_node(*jobs({"name": "pair", "every": "1s", "sql": pair},
+                            {"name": "slow", "every": "1s", "timeout": "50ms", "sql": endless}))
+    node.client.must("CREATE TABLE t(a)")
+    eventually(lambda: re.search(r'failures_total{name="pair"} [3-9]', metrics(node)))
+    assert node.client.status("jobs.pair.error") == "no such table: u"
+    assert "timeout" in node.client.status("jobs.slow.error")
+    assert node.client.value("SELECT count(*) FROM t") == 0
+    assert node.whole_log().count("job run failed (see /status): pair: no such table: u") == 1
+    node.client.must("CREATE TABLE u(a)")
+    eventually(lambda: node.client.value("SELECT count(*) FROM t"))
+    node.stop()
+
+
+def test_repetition_ends_with_a_statement_that_changes_no_rows(start_node, jobs):
+    node = start_node(*jobs({"name": "a", "every": "1s", "repeat": True, "sql": "PRAGMA user_version = 7"}))
+    node.client.must("CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
+    seen = node.client.status("jobs.a.last_success")
+    eventually(lambda: node.client.status("jobs.a.last_success") != seen)
+    assert (node.client.value("PRAGMA user_version"), node.client.status("jobs.a.rows")) == (7, 0)
+
+
+def test_console_shows_jobs(start_node, jobs, browser):
+    node = start_node(*jobs(EXPIRE))
+    browser.open(f"http://{node.address}/console/#status")
+    browser.wait_for("no such table: readings", "#jobs")
+
+
+def test_ingest_resumes_on_a_full_disk(start_node, small_disk, jobs):
+    node = start_node(*jobs(), directory=small_disk / "node")
+    node.client.must(*SCHEMA)
+    rows = [["INSERT INTO readings(at, value) VALUES(1, ?)", "x" * 1000]] * 100
+    accepted = 0
+    while "disk is full: no rows" not in (reply := node.client.queue(rows, timeout="1s")).text:
+        accepted += len(rows) * (reply.status == 200)
+    jobs(EXPIRE)
+    node.signal(signal.SIGHUP)
+    eventually(lambda: node.client.value("SELECT seq FROM sqlite_sequence") == accepted, within=60)
+    eventually(lambda: node.client.queue(rows, "wait").status == 200)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
+def test_client_writes_while_a_million_rows_expire(start_node, jobs):
+    node = start_node(*jobs())
+    node.client.must(*SCHEMA, "CREATE TABLE t(a)", OLD_ROWS.format(1_000_000))
+    jobs(EXPIRE)
+    node.signal(signal.SIGHUP)
+    eventually(lambda: node.client.status("jobs.expire.rows"))
+    waits = []
+    while node.client.value("SELECT max(id) FROM readings"):
+        began = time.monotonic()
+        node.client.must("INSERT INTO t VALUES(1)")
+        waits.append(time.monotonic() - began)
+    waits.sort()
+    p99 = waits[len(waits) * 99 // 100]
+    print(f"{len(waits)} writes: p99 {p99 * 1e3:.0f} ms, most {waits[-1] * 1e3:.0f} ms")
+    assert node.client.value("SELECT count(*) FROM t") == len(waits)
+
+
+@pytest.fixture
+def three_disks(home):
+    disks = [home / f"disk{n}" for n in range(3)]
+    for each in disks:
+        mount_small(each, 120)
+    yield disks
+    for each in disks:
+        unmount(each)
+
+
+def test_database_stops_growing_across_leader_changes(three_disks, make_member, jobs):
+    seconds = int(os.environ.get("JOBS_SECONDS", "20"))
+    age = seconds // 10
+    flags = jobs(expiry_after_rollup(f"-{age} seconds"), ROLLUP)
+    first = None
+    for disk in three_disks:
+        sender = make_member(*flags, first=first, directory=disk / "node")
+        sender.start()
+        first = first or sender
+    first.client.must(*SCHEMA, "ALTER TABLE readings ADD COLUMN line")
+    changes = [first.restart, lambda: make_member.all.leader().client.send("POST", "/leader?wait=true")]
+    accepted, sizes, began = 0, [], time.monotonic()
+    while (passed := time.monotonic() - began) < seconds:
+        if changes and passed > seconds * (3 - len(changes)) / 4:
+            changes.pop(0)()
+        rows = [["INSERT INTO readings VALUES(NULL, unixepoch(), ?, ?)", accepted + n, "x" * 1000]
+                for n in range(30)]
+        reply = sender.client.queue(rows, "noleader")
+        assert reply.status == 200, reply.text
+        accepted += len(rows)
+        [pages] = sender.client.query(["PRAGMA page_count"], level="none").results
+        sizes.append(pages["values"][0][0] * 4096)
+        time.sleep(0.1)
+    expected = [[accepted, accepted * (accepted - 1) // 2]]
+    eventually(lambda: sender.client.rows("SELECT sum(count), sum(total) FROM minutes") == expected)
+    print(f"{accepted} rows; MiB by tenths: {[size // MEBI for size in sizes[::len(sizes) // 10]]}")
+    # It holds the rows of `age`, and those that an election has kept back.
+    assert sizes[-1] < (age + 12) * 300 * 1400
+    assert sizes[-1] <= sizes[len(sizes) * 8 // 10] * 1.1
