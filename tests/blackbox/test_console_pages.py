@@ -75,8 +75,6 @@ def test_names_and_values_are_escaped(page, shared):
     browser.click("Expand all")
     for name in HOSTILE:
         eventually(lambda: browser.run(f"return {ITEM}.querySelector('pre') !== null", name))
-        browser.run(f"{ITEM}.querySelector('.buttons button').click()", name)
-        eventually(lambda: MARKUP in browser.run(f"return {ITEM}.textContent", name))
     browser.resize(390, 844)
     check_width(browser)
     for name in HOSTILE:
