@@ -59,7 +59,7 @@ Status check_arguments(const Tool& tool, JsonView arguments) {
   for (const Argument& argument : tool.arguments) known.push_back(argument.name);
   // If a write ignored "dry_run": true, it would store what its caller meant to preview.
   for (const auto& [name, value] : arguments.members()) {
-    // n8n adds that one to each call.
+    // The client n8n adds the argument toolCallId to each call.
     if (std::ranges::count(known, name) > 0 || name == "toolCallId") continue;
     return invalid(fmt::format("unknown argument {}: {} takes only {}", name, tool.name,
                                fmt::join(known, ", ")));
