@@ -17,8 +17,8 @@ void rqlite_forget_schema(sqlite3 *db) { sqlite3ResetAllSchemasOfConnection(db);
 static void charge_percentile(sqlite3_context *call) {
   const Percentile *values = sqlite3_aggregate_context(call, 0);
   sqlite3 *db = sqlite3_context_db_handle(call);
-  if (values == 0 || !counts(db) || !may_hold(db, values->nAlloc * sizeof(double))) return;
-  db->meter.steps_to_check -= 4 + (values->bKeepSorted ? values->nUsed / 64 : 0);
+  if (values == 0 || !counts(db) || !may_hold(db, (i64)(values->nAlloc * sizeof(double)))) return;
+  db->meter.steps_to_check -= 4 + (values->bKeepSorted ? (i64)values->nUsed / 64 : 0);
 }
 
 // SQLite's quicksort takes quadratic time for some periodic values, and nothing can interrupt it. All members shuffle
