@@ -174,7 +174,7 @@ Names plan_full_text(Plan& plan) {
 }
 
 bool skip_indexes_of_conflicts(Plan& plan, const Rules& rules) {
-  const auto& [before, after, now] = plan.states;
+  State& after = plan.states.after;
   const auto has_conflict = [&plan, &rules](const Object* trigger) {
     if (const Change* rows = plan.incoming(trigger->owner)) {
       return plan.states.now.number("SELECT " + rules.allow_all_of(*rows)) == 0;
@@ -193,8 +193,7 @@ bool skip_indexes_of_conflicts(Plan& plan, const Rules& rules) {
                              "its triggers cannot bring this full-text index up to date, and a "
                              "table that it indexes has conflicts. After skip, update it yourself"},
                             change->rows()});
-    now.execute(fmt::format("DELETE FROM {} WHERE {}", plan.notes().name, change->has_id("id")));
-    plan.changes.erase(change);
+    plan.drop(change);
     return true;
   }
   return false;

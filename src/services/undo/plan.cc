@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/base/text.h"
@@ -200,12 +201,15 @@ void Plan::drop_conflicting_steps() {
             fmt::format("it is undone only with the {} {}", (*needed)->type, (*needed)->name)});
     }
   }
-  std::erase_if(changes, [this](const Change& each) {
-    const bool has_step = each.kind == Change::Kind::kFill || each.kind == Change::Kind::kDrop;
-    if (!has_step || step("table", each.table.name) != nullptr) return false;
-    states.now.execute(fmt::format("DELETE FROM {} WHERE {}", notes().name, each.has_id("id")));
-    return true;
-  });
+  for (auto each = changes.begin(); each != changes.end();) {
+    const bool has_step = each->kind == Change::Kind::kFill || each->kind == Change::Kind::kDrop;
+    each = has_step && step("table", each->table.name) == nullptr ? drop(each) : std::next(each);
+  }
+}
+
+std::vector<Change>::iterator Plan::drop(std::vector<Change>::iterator change) {
+  states.now.execute(fmt::format("DELETE FROM {} WHERE {}", notes().name, change->has_id("id")));
+  return changes.erase(change);
 }
 
 void Plan::skip(const Step& step, std::int64_t rows) {

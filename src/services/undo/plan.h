@@ -53,6 +53,8 @@ class Plan {
   }
   // Gives up the steps that have a conflict, those that need them, and the changes of their tables.
   void drop_conflicting_steps();
+  // Gives up the change with its notes. Returns the next one.
+  std::vector<Change>::iterator drop(std::vector<Change>::iterator change);
 
   // Whether the write may have changed this table, and the selection or a conflict of the schema
   // keeps the undo from it. The name is in lower case.
