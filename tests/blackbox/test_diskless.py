@@ -134,6 +134,21 @@ def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, do
         old.await_log("node HTTP API available")
 
 
+def test_jobs_move_to_the_new_container_with_all_their_rows(start, documented, home):
+    job = {"name": "fill", "every": "1s", "repeat": True, "sql": "INSERT INTO t(v) VALUES(random())"}
+    (home / "jobs.json").write_text(json.dumps([job]))
+    flags = [*documented(directory(home / "b")), "-jobs", str(home / "jobs.json")]
+    old = start(flags)
+    old.client.must(TABLE)
+    eventually(lambda: old.client.status("jobs.fill.rows"))
+    new = start(flags)
+    eventually(lambda: new.client.status("jobs.fill.rows"))
+    eventually(lambda: "takes no more writes" in old.client.status("jobs.fill.error"))
+    [of_old] = old.client.query([SELECT], level="none").results
+    assert of_old["values"] == new.client.rows(SELECT)[:len(of_old["values"])]
+    assert old.stop() == new.stop() == 0
+
+
 def test_copied_settings_take_nothing_from_another_database(start, make_node, documented, home):
     flags = documented(directory(home / "b"))
     production = start([*flags, "-database", "shop"])
