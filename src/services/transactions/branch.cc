@@ -159,11 +159,12 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
   is_broken_ = true;
-  if (must_connect_for(*view_)) {
-    if (Status status = connect(); !status.ok()) return why_ended(Fault::kStorage, status.text());
+  Status ready = must_connect_for(*view_) ? connect() : Status();
+  if (ready.ok()) {
+    ready = writer_->set_up_for(
+        {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   }
-  writer_->set_up_for(
-      {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
+  if (!ready.ok()) return why_ended(Fault::kStorage, ready.text());
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
   const bool adds_checks =
@@ -228,14 +229,14 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
   vfs_.show(view_.get());
   const snapshot::View::State& state = view_->state();
   DryRunReply reply{.index = state.index};
+  const command::Header entry{.unix_milliseconds = moment.unix_milliseconds,
+                              .seed = moment.seed,
+                              .level = options_.level(),
+                              .foreign_keys = options_.connection.foreign_keys,
+                              .budget = {.memory_bytes = options_.values_bytes_max}};
   Status status = connect({state.counters, state.foreign_keys});
+  if (status.ok()) status = writer_->set_up_for(entry);
   if (status.ok() && fits()) {
-    const command::Header entry{.unix_milliseconds = moment.unix_milliseconds,
-                                .seed = moment.seed,
-                                .level = options_.level(),
-                                .foreign_keys = options_.connection.foreign_keys,
-                                .budget = {.memory_bytes = options_.values_bytes_max}};
-    writer_->set_up_for(entry);
     writer_->begin_entry(entry);
     MemoryScope memory(options_.budget, memory_pool_, watch.is_over);
     status = apply(command::first_request(request), watch, memory, reply);

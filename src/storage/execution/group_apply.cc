@@ -132,7 +132,7 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   runner_.abandon();
   writer_.summarize(with_effects);
   RETURN_IF_ERROR(writer_.hold_commits());
-  writer_.set_up_for(entry.header);
+  RETURN_IF_ERROR(writer_.set_up_for(entry.header));
   if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
   const Result<std::uint64_t> bytes = writer_.connection().database_bytes();
   if (!bytes.ok()) return bytes.error();
@@ -213,7 +213,7 @@ Status GroupApply::run_items() {
   while (has_item(next_)) {
     const Item& first = items_[next_];
     if (first.has_request) {
-      writer_.set_up_for(header_of(first));
+      RETURN_IF_ERROR(writer_.set_up_for(header_of(first)));
       // A higher level counts more as a change of the session.
       if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
     }

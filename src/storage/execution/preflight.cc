@@ -14,7 +14,7 @@ Result<std::optional<std::uint64_t>> Preflight::count_in_time(BytesView request,
                                                               const std::function<bool()>& expired,
                                                               Nanos at_most) {
   if (expired()) return Status(Code::kDeadline, "context deadline exceeded");
-  writer_.set_up_for(header);
+  RETURN_IF_ERROR(writer_.set_up_for(header));
   if (!runner_.runs_in_transaction(request)) {
     return Status(Code::kInvalid,
                   "db_timeout needs statements that run in a transaction, each on its own");
@@ -33,7 +33,7 @@ Result<std::optional<std::uint64_t>> Preflight::count_in_time(BytesView request,
 }
 
 bool Preflight::has_loop(BytesView request, const command::Header& header, Loops loops) {
-  writer_.set_up_for(header);
+  if (!writer_.set_up_for(header).ok()) return true;
   writer_.connection().meter().start(header.budget);  // which limits preparing
   // To prepare a PRAGMA would run it.
   if (!runner_.runs_in_transaction(request)) return true;
@@ -85,7 +85,7 @@ Status Preflight::measure(BytesView request, command::Header& header,
 Status Preflight::check_once(BytesView request, const command::Header& header,
                              const std::function<bool()>& cancelled,
                              const SpareBytes& spare_bytes) {
-  writer_.set_up_for(header);
+  RETURN_IF_ERROR(writer_.set_up_for(header));
   runner_.set_purpose(Purpose::kTrial);
   // As on the members: in a group if possible, and otherwise once more, alone.
   bool must_run_alone = header.spare_bytes || !runner_.is_groupable(request);

@@ -244,13 +244,14 @@ Status ReaderPool::connect(Seat& seat) {
     rules.has_fifth_level_rights = command::allows_harmless_statements(level_);
     rules.shared_foreign_keys = foreign_keys_;
     connection.set_foreign_keys(rules.shared_foreign_keys);
-    connection.offer_added_functions(command::has_added_functions(level_));
     connection.allow_alter_column(command::has_alter_column(level_));
+    return sqlite::status_of(connection.offer_added_functions(command::has_added_functions(level_)),
+                             "set up the SQL functions");
   };
+  if (seat.connection) RETURN_IF_ERROR(follow_cluster(*seat.connection));
   const std::uint64_t generation = schema_generation_;
   const bool is_current = std::exchange(seat.schema_generation, generation) == generation;
   if (seat.connection) {
-    follow_cluster(*seat.connection);
     if (is_current) return {};
     seat.cache.forget_prepared();
     seat.schema_version = -1;
@@ -264,10 +265,9 @@ Status ReaderPool::connect(Seat& seat) {
   if (kept_out_) changed_.notify_all();
   if (!opened.ok()) return opened.error();
   seat.connection = std::move(*opened);
-  follow_cluster(*seat.connection);
   seat.connected = true;
   if (closed_) seat.connection->end(kClosed);
-  return {};
+  return follow_cluster(*seat.connection);
 }
 
 void ReaderPool::give_back(std::unique_ptr<Seat> seat) {

@@ -6,6 +6,13 @@
 #include "common/base/log.h"
 
 namespace rqlite::execution {
+namespace {
+
+Status offer_functions(sqlite::Connection& connection, bool offers) {
+  return sqlite::status_of(connection.offer_added_functions(offers), "set up the SQL functions");
+}
+
+}  // namespace
 
 Result<std::unique_ptr<Writer>> Writer::open(const Options& options, const SessionState& state) {
   std::unique_ptr<Writer> writer(
@@ -28,7 +35,9 @@ Status Writer::connect(const SessionState& state) {
   schema_generation_++;
   Result<std::unique_ptr<sqlite::Connection>> opened =
       sqlite::Connection::open_writer(options_.path, vfs_, false, options_.connection.extensions);
-  const Status status = opened.ok() ? pending_.move_to(**opened) : opened.error();
+  Status status =
+      opened.ok() ? offer_functions(**opened, settings_.has_added_functions) : opened.error();
+  if (status.ok()) status = pending_.move_to(**opened);
   if (!status.ok()) {
     pending_.abandon();
     return status;
@@ -104,8 +113,8 @@ void Writer::set_watcher(sqlite::FileWatcher* watcher) {
 
 Writer::Settings Writer::settings_of(const command::Header& entry) const {
   if (!command::entries_set_foreign_keys(entry.level))
-    return {command::kFirstLevel, options_.connection.foreign_keys};
-  return {entry.level, entry.foreign_keys};
+    return {command::kFirstLevel, options_.connection.foreign_keys, false};
+  return {entry.level, entry.foreign_keys, command::has_added_functions(entry.level)};
 }
 
 void Writer::apply_settings() {
@@ -121,22 +130,25 @@ void Writer::apply_settings() {
   connection_->hide_history(command::hides_connection_history(settings_.level));
   connection_->hide_known_views(command::hides_known_views(settings_.level));
   connection_->give_extensions_new_bytes(command::extensions_draw_new_bytes(settings_.level));
-  connection_->offer_added_functions(command::has_added_functions(settings_.level));
   connection_->allow_alter_column(command::has_alter_column(settings_.level));
   connection_->honor_late_foreign_keys_off(command::honors_late_foreign_keys_off(settings_.level) &&
                                            own_ && own_->is_native);
 }
 
-void Writer::set_up_for(const command::Header& entry) {
-  if (is_set_up_for(entry)) return;
-  settings_ = settings_of(entry);
+Status Writer::set_up_for(const command::Header& entry) {
+  const Settings wanted = settings_of(entry);
+  if (wanted == settings_) return {};
+  RETURN_IF_ERROR(offer_functions(*connection_, wanted.has_added_functions));
+  settings_ = wanted;
   apply_settings();
   cache_->forget_prepared();  // what may be prepared has changed
-  if (settings_.foreign_keys == options_.connection.foreign_keys || told_of_foreign_keys_) return;
+  if (settings_.foreign_keys == options_.connection.foreign_keys || told_of_foreign_keys_)
+    return {};
   told_of_foreign_keys_ = true;
   log("store",
       "foreign keys are {}enforced, as the leader's flag -fk says; this node's is different",
       settings_.foreign_keys ? "" : "not ");
+  return {};
 }
 
 void Writer::begin_entry(const command::Header& entry) {

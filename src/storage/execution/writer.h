@@ -70,8 +70,9 @@ class Writer {
   // Its caller must roll back all changes, and must not keep it while this one writes.
   Result<Writer*> for_preflights();
 
-  // Makes the settings of the connection those of an entry. Precondition: no transaction is open.
-  void set_up_for(const command::Header& entry);
+  // Makes the settings of the connection those of an entry. An error changes nothing.
+  // Precondition: no transaction is open.
+  Status set_up_for(const command::Header& entry);
   // Whether they are already.
   [[nodiscard]] bool is_set_up_for(const command::Header& entry) const {
     return settings_of(entry) == settings_;
@@ -211,6 +212,9 @@ class Writer {
   struct Settings {
     std::uint32_t level = command::kFirstLevel;
     bool foreign_keys = false;
+    // Until the first entry, as on a new connection: each change makes SQLite read the schema
+    // again.
+    bool has_added_functions = true;
 
     friend bool operator==(const Settings&, const Settings&) = default;
   };
@@ -235,7 +239,7 @@ class Writer {
     const std::uint64_t steps = connection_->meter().budget().steps;
     return entry_.first_steps != 0 && (steps == 0 || entry_.first_steps < steps);
   }
-  void apply_settings();
+  void apply_settings();  // apart from the functions, whose change can fail
   Status connect(const SessionState& state);
   void keep_auto_vacuum(std::optional<std::uint8_t> mode);
   [[nodiscard]] Mark now() const;

@@ -158,24 +158,24 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
     return {Fault::kStorage, "the file cannot be written"};
   }
   bell_.database = database_;
-  const auto add_missing = [this] {
-    return error_of(added_functions_.add(database_, &authorizer_));
-  };
   // Before the schema is read, if possible: afterwards, SQLite must read it again.
-  if (Error error = extensions.empty() ? add_missing() : Error(); !error.ok()) return error;
+  if (Error error = offer_added_functions(extensions.empty()); !error.ok()) return error;
   if (Error error = execute(pragmas); !error.ok()) {
     if (!added_functions_.are_added() || !error.text.starts_with("malformed database schema")) {
       return error;
     }
     // It may use an extension's function of the same name, which a checkpoint does not need.
-    offer_added_functions(false);
-    if (error = execute(pragmas); !error.ok()) return error;
+    error = offer_added_functions(false);
+    if (error.ok()) error = execute(pragmas);
+    if (!error.ok()) return error;
   }
   // Before the extensions, because one of them may have real ones.
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
   // Before the server's own functions, so that no extension can replace these.
   if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
-  if (Error error = extensions.empty() ? Error() : add_missing(); !error.ok()) return error;
+  if (!extensions.empty()) {
+    if (Error error = offer_added_functions(true); !error.ok()) return error;
+  }
   authorizer_.attach(database_, writer);
   sqlite3_set_authorizer(
       database_,
@@ -549,11 +549,13 @@ void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);
 }
 
-void Connection::offer_added_functions(bool offers) {
-  if (offers == added_functions_.are_added()) return;
-  // Without memory for them, this member would apply entries differently.
-  CHECK((offers ? added_functions_.add(database_, &authorizer_)
-                : added_functions_.remove(database_)) == SQLITE_OK);
+Error Connection::offer_added_functions(bool offers) {
+  if (offers == added_functions_.are_added()) return {};
+  if (!offers) return error_of(added_functions_.remove(database_));
+  Error error = error_of(added_functions_.add(database_, &authorizer_));
+  // Another attempt would take the part that exists for an extension's.
+  if (!error.ok()) added_functions_.remove(database_);
+  return error;
 }
 
 void Connection::honor_late_foreign_keys_off(bool honors) {

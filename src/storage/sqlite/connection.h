@@ -188,9 +188,9 @@ class Connection {
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
-  // Whether SQL has the functions of functions/added_functions.h, as it has at first. Precondition
-  // of a change: is_autocommit().
-  void offer_added_functions(bool offers);
+  // Whether SQL has the functions of functions/added_functions.h, as it has at first. To add them
+  // takes memory; an error changes nothing. Precondition of a change: is_autocommit().
+  [[nodiscard]] Error offer_added_functions(bool offers);
   // While this is on, PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores, keeps
   // DROP TABLE from deleting or changing the rows that refer to the table.
   void honor_late_foreign_keys_off(bool honors);

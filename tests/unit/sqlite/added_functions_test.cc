@@ -164,11 +164,11 @@ TEST_F(AddedFunctionsTest, SchemaMayCallThemWithOtherArguments) {
 
 TEST_F(AddedFunctionsTest, AreMissingBelowTheirLevel) {
   ASSERT_EQ(apply(kPoints), "");
-  writer().offer_added_functions(false);
+  ASSERT_TRUE(writer().offer_added_functions(false).ok());
   EXPECT_EQ(apply("SELECT median(1)"), "error: no such function: median");
   EXPECT_EQ(apply("SELECT * FROM generate_series(1)"), "error: no such table: generate_series");
   EXPECT_THAT(apply("INSERT INTO p(v) VALUES('[1,1]')"), HasSubstr("unknown function"));
-  writer().offer_added_functions(true);
+  ASSERT_TRUE(writer().offer_added_functions(true).ok());
   EXPECT_EQ(apply("INSERT INTO p(v) VALUES('[1,1]'); SELECT median(1)"), "1.000000");
 }
 
