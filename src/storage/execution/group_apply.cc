@@ -170,9 +170,9 @@ void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunA
   const Result<std::uint64_t> bytes = status.ok() ? connection.database_bytes() : status;
   if (!bytes.ok()) {
     const bool is_full = bytes.error().code() == Code::kDiskFull;
-    run = {is_full ? RunAhead::End::kDiskFull : RunAhead::End::kFailed, bytes.error().text()};
+    run = {is_full ? RunAhead::End::kDiskFull : RunAhead::End::kTrouble, bytes.error().text()};
   } else if (meter.exceeded() == Limit::kSteps && !ahead_->result.conflict) {
-    run = {RunAhead::End::kFailed, meter.excess().text};
+    run = {RunAhead::End::kOutOfSteps, meter.excess().text};
   } else {
     run.exceeds_disk_budget = meter.exceeded() == Limit::kDisk;
     run.adds_rows = meter.growth() > 0;

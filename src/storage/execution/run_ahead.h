@@ -12,7 +12,8 @@ struct RunAhead {
     kFinished,  // its statements may have errors
     kStopped,
     kDiskFull,
-    kFailed,  // with `error`: it has used up its steps, or this node had an error
+    kOutOfSteps,  // with `error`
+    kTrouble,     // with `error`, which is this node's and not the request's
   };
   End end = End::kFinished;
   std::string error = {};

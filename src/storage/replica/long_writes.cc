@@ -124,7 +124,13 @@ void LongWrites::ran(const std::shared_ptr<Attempt>& attempt, const execution::R
                        : give_up(*std::move(held), fit);
   }
   if (run.end == End::kFinished) return keep(attempt, *std::move(held));
-  if (run.end == End::kFailed) return refuse(*attempt, *std::move(held), run.error);
+  // A refusal would make a dead letter of an acknowledged write that another attempt may store.
+  if (run.end == End::kTrouble && held->write.place) {
+    return give_up(*std::move(held), {Code::kUnavailable, run.error});
+  }
+  if (run.end == End::kOutOfSteps || run.end == End::kTrouble) {
+    return refuse(*attempt, *std::move(held), run.error);
+  }
   if (parts_.clock.now() < attempt->deadline) {
     return give_up(*std::move(held), {Code::kUnavailable, kGivenUp});
   }

@@ -28,6 +28,7 @@ inline constexpr const char* kCancelled = "the write was cancelled: nothing is s
 //
 //   the request has finished in time, and fits   Keep
 //   it was cancelled, or has used up its steps   a refused request with its origin or place
+//   it is not queued, and the node had an error  likewise
 //   its time is up                               another open entry, without its slow statements
 //   any other end                                the next entry of any kind
 //

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -37,7 +38,8 @@ class LongWritesTest : public ::testing::TestWithParam<std::size_t> {
   static command::Header header() { return {.level = command::kSixthLevel}; }
 
   // Its outcome goes to `told_`: the rows that each statement has changed, or an error.
-  void write(const TestEntry& entry, std::optional<command::Origin> origin = std::nullopt) {
+  void write(const TestEntry& entry, std::optional<command::Origin> origin = std::nullopt,
+             std::optional<command::StreamPlace> place = std::nullopt) {
     const auto tell = [this](const Result<Applied>& outcome) {
       std::string& text = told_.emplace_back(outcome.status().text());
       if (outcome.status().code() == Code::kUnknown) text += "?";
@@ -49,7 +51,7 @@ class LongWritesTest : public ::testing::TestWithParam<std::size_t> {
     command::Header first = header();
     first.first_steps = 1000;
     gate_.pass(origin ? command::encode_command(batch_of(entry), first, *origin)
-                      : command::encode_command(batch_of(entry), first),
+                      : command::encode_command(batch_of(entry), first, place),
                continue_if_deferred(on_outcome(tell), 0, [this](DeferredWrite deferred) {
                  writes_.open(std::move(deferred), terms_);
                }));
@@ -200,6 +202,21 @@ TEST_P(LongWritesTest, WriteThatDoesNotFitIsDroppedWithoutAnotherWrite) {
   EXPECT_EQ(told_, Told{kDoesNotFit});
   EXPECT_EQ(machine().now().index, last_);
   EXPECT_EQ(rows(), "");
+}
+
+TEST_P(LongWritesTest, QueueCanRepeatAWriteAfterAnErrorOfTheLeader) {
+  constexpr command::StreamPlace kPlace{.member = 2, .epoch = 1, .first = 1};
+  ASSERT_TRUE(node_.apply({member_comes(kPlace.member)}).ok());
+  last_ = machine().now().index;
+  write({{{kAddsSlowly}}}, std::nullopt, kPlace);
+  apply_next();
+  files_.fail_after(0, EIO);
+  apply_all();
+  EXPECT_EQ(rows(), "");
+  write({{{kAddsSlowly}}}, std::nullopt, kPlace);
+  apply_all();
+  EXPECT_EQ(told_, (Told{"apply: disk I/O error", "1;"}));
+  EXPECT_EQ(rows(), "20000 ");
 }
 
 TEST_P(LongWritesTest, DeposedLeaderKnowsThatNothingIsStored) {
