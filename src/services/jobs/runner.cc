@@ -9,21 +9,15 @@
 #include "storage/replica/cluster_member.h"
 
 namespace rqlite::jobs {
-namespace {
 
-using Outcome = Result<requests::Requests::Response>;
-
-Result<std::uint64_t> changed_rows(const Outcome& outcome) {
-  if (!outcome.ok()) return outcome.error();
-  if (!outcome->result.ok()) return invalid(std::string(outcome->result.first_error()));
+Result<std::uint64_t> changed_rows(const command::RequestResult& run) {
+  if (!run.ok()) return invalid(std::string(run.first_error()));
   std::uint64_t rows = 0;
-  for (const command::StatementResult& each : outcome->result.statements) {
+  for (const command::StatementResult& each : run.statements) {
     rows += static_cast<std::uint64_t>(each.rows_affected);
   }
   return rows;
 }
-
-}  // namespace
 
 Runner::Runner(const Clock& clock)
     : clock_(clock), pause_(std::make_shared<Pause>(clock)), schedule_(clock) {}
@@ -60,11 +54,13 @@ Nanos Runner::run_next(replica::ClusterMember& self, requests::Requests& request
     if (!job) return schedule_.time_to_wait();
   }
   const TimePoint began = clock_.now();
+  using Outcome = Result<requests::Requests::Response>;
   const Awaited<Outcome> awaited(pause_);
   requests.run_as_leader(job->request, job->timeout, awaited.taker());
   const std::optional<Outcome> outcome = awaited.wait_until(TimePoint::max());
   if (!outcome) return Nanos::zero();
-  const Result<std::uint64_t> rows = changed_rows(*outcome);
+  const Result<std::uint64_t> rows =
+      outcome->ok() ? changed_rows((*outcome)->result) : outcome->error();
   if (!rows.ok()) failures_.count(fmt::format("{}: {}", job->name, rows.error().text()));
   MutexLock lock(mutex_);
   schedule_.note_run(job->name, clock_.now() - began, rows);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "common/base/thread.h"
 #include "services/jobs/schedule.h"
 #include "services/queue/failure_log.h"
+#include "storage/command/result.h"
 
 namespace rqlite::replica {
 class ClusterMember;
@@ -18,6 +20,9 @@ class Requests;
 }  // namespace rqlite::requests
 
 namespace rqlite::jobs {
+
+// Fails with the first error of the run.
+Result<std::uint64_t> changed_rows(const command::RequestResult& run);
 
 // Runs the jobs that are due while this node leads, on a thread of its own.
 //

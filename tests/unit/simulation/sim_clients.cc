@@ -71,7 +71,8 @@ std::vector<std::string> SimClients::schema(bool has_transactions) {
   std::vector<std::string> sql = {
       "CREATE TABLE IF NOT EXISTS w(id INTEGER PRIMARY KEY AUTOINCREMENT, client, seq, r)",
       // Keeps reads short: long ones move to a thread, whose pace no seed decides.
-      "CREATE INDEX IF NOT EXISTS ws ON w(seq)"};
+      "CREATE INDEX IF NOT EXISTS ws ON w(seq)",
+      "CREATE TABLE IF NOT EXISTS sums(part INTEGER PRIMARY KEY, count, total, last_id)"};
   if (has_transactions) sql.insert(sql.end(), bank::schema().begin(), bank::schema().end());
   return sql;
 }

@@ -23,7 +23,7 @@ namespace rqlite::simulation {
 // failed within 100 ms. Some have a second statement, which fails and becomes one dead letter.
 class SimClients {
  public:
-  // Creates the table, and with transactions those of the bank.
+  // Creates the table, that of SimJobs, and with transactions those of the bank.
   static std::vector<std::string> schema(bool has_transactions);
   // The seq of each row in the content of a database, by id.
   static std::vector<std::uint64_t> rows_of(const std::string& content);

@@ -23,6 +23,7 @@ SimCluster::SimCluster(std::uint64_t seed, Load load, const LeftOut& left_out)
     : world_(seed, load == Load::kTransactions),
       statements_(seed),
       writes_anything_(load == Load::kAnything || (load == Load::kTransactions && seed % 4 == 0)),
+      has_jobs_(seed % 2 == 1),
       storm_(seed, world_, nodes_, operator_, left_out) {
   const std::uint64_t members = 1 + 2 * world_.random.below(3);
   snapshot::SnapshotRecord founded;
@@ -173,6 +174,7 @@ void SimCluster::advance(std::uint64_t ms) {
     clients_.work();
     tellers_.work();
     watchers_.work();
+    if (has_jobs_) jobs_.work();
     for (const auto& node : nodes_) {
       if (node->runs()) node->settle();
     }
@@ -231,6 +233,7 @@ void SimCluster::judge() {
   for (const bank::Database& each : databases) contents.push_back(each.content);
   clients_.judge(contents);
   watchers_.judge(contents);
+  if (has_jobs_) jobs_.judge(text);
   if (world_.has_transactions) tellers_.judge(databases);
 }
 

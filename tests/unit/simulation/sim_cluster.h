@@ -8,6 +8,7 @@
 #include "fakes/random_statements.h"
 #include "simulation/shorter_history.h"
 #include "simulation/sim_clients.h"
+#include "simulation/sim_jobs.h"
 #include "simulation/sim_node.h"
 #include "simulation/sim_operator.h"
 #include "simulation/sim_storm.h"
@@ -22,8 +23,8 @@ namespace rqlite::simulation {
 // cluster, and then a calm in which it must recover. One thread, simulated time,
 // disks and network; everything follows from the seed.
 //
-// Promises: those of SimClients, SimTellers and SimWatchers; a linearizable read finds what was
-// acknowledged before it; members with the same entries have the same content.
+// Promises: those of SimClients, SimTellers, SimWatchers and SimJobs; a linearizable read finds
+// what was acknowledged before it; members with the same entries have the same content.
 class SimCluster {
  public:
   // kAnything: clients also send random statements, with long results that are kept for repeated
@@ -59,10 +60,12 @@ class SimCluster {
   SimWorld world_;
   replica::RandomStatements statements_;
   const bool writes_anything_;
+  const bool has_jobs_;  // not always, because their entries would hide a member that waits for one
   std::vector<std::unique_ptr<SimNode>> nodes_;
   SimClients clients_{world_, nodes_};
   SimTellers tellers_{world_, nodes_};
   SimWatchers watchers_{world_, nodes_};
+  SimJobs jobs_{world_, nodes_};
   SimOperator operator_{world_, nodes_, clients_};
   SimStorm storm_;
 };

@@ -83,6 +83,8 @@ struct SimWorld {
     std::uint64_t opened_elsewhere = 0;  // databases, by another program
     std::uint64_t deliveries = 0;        // requests with captured changes
     std::uint64_t past_states = 0;       // opened from history
+    std::uint64_t job_runs = 0;
+    std::uint64_t failed_job_runs = 0;
 
     struct Transactions {
       std::uint64_t commits = 0;

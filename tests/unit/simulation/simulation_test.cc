@@ -104,6 +104,8 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["opened elsewhere"] += figures.opened_elsewhere;
     sum["deliveries"] += figures.deliveries;
     sum["past states"] += figures.past_states;
+    sum["job runs"] += figures.job_runs;
+    sum["failed job runs"] += figures.failed_job_runs;
     sum["live runs"] += figures.live.runs;
     sum["live events"] += figures.live.events;
     sum["live moves"] += figures.live.moves;
