@@ -11,6 +11,10 @@ from http_service import HttpService, QuietHandler
 from node import Node
 from storages import Backups, directory
 
+# It changes nothing, and is slow enough for a stop to find it running.
+JOB = {"name": "slow", "every": "1s",
+       "sql": "DELETE FROM t WHERE id = (SELECT -sum(value) FROM generate_series(1, 1e6))"}
+
 
 class AcceptsAll(QuietHandler):
     def do_POST(self) -> None:
@@ -30,10 +34,11 @@ class AllServices:
         tls.load_cert_chain(*pair)
         self._receiver, self._collector = HttpService(AcceptsAll), HttpService(AcceptsAll, tls=tls)
         (home / "users.json").write_text(json.dumps([user("*", "all"), user("mary", "all")]))
+        (home / "jobs.json").write_text(json.dumps([JOB]))
         backup = Backups(home).backup(directory(home / "backups"), **ARCHIVED)
         self.archive = backup[1]
         self.flags = tuple(map(str, (
-            "-node-id", "1", "-auth", home / "users.json", *backup,
+            "-node-id", "1", "-auth", home / "users.json", "-jobs", home / "jobs.json", *backup,
             "-node-cert", pair.certificate, "-node-key", pair.key, "-node-ca-cert", authority.certificate,
             "-cdc-config", f"http://{self._receiver.address}/changes",
             "-otlp-endpoint", self._collector.address, "-otlp-ca-cert", authority.certificate,
