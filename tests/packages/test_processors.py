@@ -43,6 +43,9 @@ COORDINATES = [0, 0x3f800000, 0x7f800000, 0xff800000, 0x7fc00001, 0xffc00002, 0x
 OF_POLYGON = ["geopoly_xform({}, 1, 1, 0, 1, 0, 0)", "geopoly_xform({}, 1, -1, 1, 0, 9e999, 0)",
               "geopoly_bbox({})", "geopoly_ccw({})", "geopoly_area({})", "geopoly_json({})",
               "geopoly_overlap({}, geopoly_regular(0, 0, 1, 4))", "geopoly_contains_point({}, 0.5, 0.5)"]
+OF_VECTORS = ["vector_distance_cos({}, {})", "vector_distance_l2({}, {})", "vector_extract({})",
+              "vector32({})", "vector64({})"]
+STORE = "INSERT INTO edge VALUES({}) RETURNING hex(v), quote(v)"
 
 
 def random_requests() -> Iterator[Request]:
@@ -69,8 +72,7 @@ def edge_requests() -> Iterator[Request]:
     pairs = list(itertools.product(EDGES, repeat=2))
     for forms, arguments in ((OF_ONE, list(zip(EDGES))), (OF_TWO, pairs), (OF_POLYGON, list(zip(polygons)))):
         for form in forms:
-            yield "request", [f"INSERT INTO edge VALUES({form.format(*each)}) RETURNING hex(v), quote(v)"
-                              for each in arguments]
+            yield "request", [STORE.format(form.format(*each)) for each in arguments]
     yield "execute", [f"INSERT INTO shapes(_shape) VALUES({polygon})" for polygon in polygons]
     for table in ("boxes", "whole_boxes"):
         yield "execute", [f"INSERT INTO {table} VALUES(NULL, {a}, {b})" for a, b in pairs]
@@ -83,6 +85,28 @@ def edge_requests() -> Iterator[Request]:
     reals = filter(math.isfinite, struct.unpack("<5000d", chance.randbytes(40_000)))
     yield "execute", [["INSERT INTO edge VALUES(?)", real] for real in reals]
     yield "request", ["SELECT sum(v), avg(v) FROM edge WHERE v BETWEEN -1e9 AND 1e9", "ANALYZE"]
+
+
+def vector_requests() -> Iterator[Request]:
+    """Each processor vectorizes the sums in its own way, and has its own "not a number"."""
+    chance = random.Random(SEED)
+    yield "execute", ["CREATE TABLE edge(v)", "CREATE TABLE points(v F32_BLOB(37))",
+                      "CREATE INDEX near ON points(libsql_vector_idx(v))"]
+
+    def text(dimensions: int, scale: float = 1) -> str:
+        return f"'{[chance.gauss(0, scale) for _ in range(dimensions)]}'"
+
+    pairs = [(f"{kind}({text(dimensions, scale)})", f"{kind}({text(dimensions, scale)})")
+             for kind in ("vector32", "vector64") for dimensions in (*range(1, 40), 384, 1003)
+             for scale in (1e-42, 1e-20, 1, 1e19, 1e39, 1e200)]
+    blobs = [f"x'{struct.pack('<2I', *each).hex()}'" for each in itertools.product(COORDINATES, repeat=2)]
+    for form in OF_VECTORS:
+        for each in pairs, itertools.product(blobs, repeat=2):
+            yield "request", [STORE.format(form.format(*pair)) for pair in each]
+    yield "execute", [f"INSERT INTO points VALUES(vector({text(37)}))" for _ in range(500)]
+    yield "request", [f"INSERT INTO edge SELECT id FROM vector_top_k('near', {text(37)}, 500) RETURNING v"]
+    yield "request", [STORE.format(f"(SELECT percentile(value / 7.0, {chance.uniform(0, 100)}) "
+                                   f"FROM generate_series(1, {last}))") for last in range(1, 200)]
 
 
 def send(node: Member, request: Request) -> tuple[int, str]:
@@ -108,7 +132,7 @@ def start(request: pytest.FixtureRequest, install: Callable[..., Installation], 
     return start_node
 
 
-@pytest.mark.parametrize("requests", [random_requests, edge_requests])
+@pytest.mark.parametrize("requests", [random_requests, edge_requests, vector_requests])
 def test_same_statements_give_same_results_and_files(start: StartNode,
                                                      requests: Callable[[], Iterator[Request]]) -> None:
     amd64, arm64 = start("amd64"), start("arm64")
