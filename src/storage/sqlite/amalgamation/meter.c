@@ -162,7 +162,9 @@ static int may_expand(const Mem *zeroblob) {
   SPEND_BYTES(&meter->steps_to_check, zeroblob->u.nZero);
   // A check is due below zero, so all that is missing was spent by this instruction.
   if (!limits_memory(db) || -meter->steps_to_check <= meter->memory_bytes_max / BYTES_PER_STEP) return 1;
-  stop_meter(meter, kRqliteMeterMemory);
+  // The end of a first attempt brings the check forward, so only a whole run can tell.
+  const int must_begin_again = meter->is_first_attempt && meter->steps_to_check + meter->steps_after_check < 0;
+  stop_meter(meter, must_begin_again ? kRqliteMeterSteps : kRqliteMeterMemory);
   return 0;
 }
 

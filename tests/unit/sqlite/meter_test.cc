@@ -1,0 +1,45 @@
+#include "storage/sqlite/meter.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "sqlite/connection_fixture.h"
+
+namespace rqlite::sqlite {
+namespace {
+
+using MeterTest = ConnectionTest;
+
+// History replays a request without a first attempt, and must get the same result.
+TEST_F(MeterTest, FirstAttemptRunsOutOfStepsOrChangesNothing) {
+  ASSERT_EQ(apply("CREATE TABLE x(k); CREATE TABLE y(k); INSERT INTO x VALUES(1), (2), (3);"
+                  "INSERT INTO y SELECT * FROM x"),
+            "");
+  Meter& meter = writer().meter();
+  const auto result_of = [&](const char* sql, std::uint64_t first_steps) {
+    meter.start({.memory_bytes = 2000});
+    if (first_steps != 0) meter.begin_first_attempt(first_steps);
+    meter.set_counting(true);
+    const std::string rows = apply(sql);
+    return meter.exceeded() == Meter::Limit::kNone ? rows : meter.excess().text;
+  };
+  for (const char* sql : {"SELECT count(*) FROM x JOIN y USING (k)",  // expands a Bloom filter
+                          "SELECT length(hex(zeroblob(900))) FROM x",
+                          "SELECT median(value) FROM generate_series(1, 300)",
+                          "SELECT count(DISTINCT value) FROM generate_series(1, 200)"}) {
+    const std::string whole = result_of(sql, 0);
+    bool has_ended = false;
+    for (std::uint64_t steps = 1; !has_ended; steps += 1 + steps / 8) {
+      const std::string result = result_of(sql, steps);
+      has_ended = meter.exceeded() != Meter::Limit::kSteps;
+      if (has_ended) {
+        EXPECT_EQ(result, whole) << sql << ", within " << steps;
+      }
+    }
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::sqlite
