@@ -33,6 +33,7 @@ SECTIONS = [
      "Only in a cluster. `node` is the ID of a member that this node exchanges messages with."),
     ("Storage and maintenance", r"rqlite_(store|snapshot|database|maintenance|disk|wal)", ""),
     ("History", r"rqlite_history_", ""),
+    ("Scheduled jobs", r"rqlite_job_", "Only with `-jobs`."),
     ("Automatic backups", r"rqlite_backup", "Only with `-auto-backup`."),
     ("Change data capture", r"rqlite_cdc_", "Only with `-cdc-config`."),
     ("TLS", r"rqlite_(http|node)_tls_",
@@ -40,7 +41,7 @@ SECTIONS = [
     ("Process", r"process_|rqlite_(build|time)_", ""),
 ]
 # The values of these labels depend on the installation. Those of the others are listed.
-VARIABLE_LABELS = {"node", "version", "commit"}
+VARIABLE_LABELS = {"node", "version", "commit", "name"}
 # The leader has these only when it has exchanged messages with a follower.
 LATE = {"rqlite_peer_lag_entries", "rqlite_peer_round_trip_seconds", "rqlite_peer_last_contact_seconds",
         "rqlite_disk_free_bytes"}
@@ -51,7 +52,9 @@ def scrape(home: Path) -> dict[str, Family]:
     authority = Authority(home, "authority")
     certificate, key = map(str, authority.issue("node"))
     flags = (*CALM, "-node-cert", certificate, "-node-key", key, "-node-ca-cert", str(authority.certificate))
+    (home / "jobs.json").write_text('[{"name": "any", "every": "24h", "sql": "SELECT 1"}]')
     leader = Node(home / "leader", *flags, "-http-cert", certificate, "-http-key", key,
+                  "-jobs", str(home / "jobs.json"),
                   "-cdc-config", "stdout", *Backups(home).backup(directory(home / "backups"), interval="1h"))
     leader.tls = authority.client()
     follower = Node(home / "follower", *flags, "-join", leader.raft_address)
