@@ -11,7 +11,7 @@ permissions:
   contents: read
 
 env:
-  EARLIER_RELEASE: e29cb7f7bbe5336fe4e5f61e777807a6b60a2129  # 0.5.0
+  EARLIER_RELEASE: 9716bf97c2a6e4cdc70038d32b49b6e0d5fe38fa  # 0.6.0
 
 jobs:
   test:
