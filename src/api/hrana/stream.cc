@@ -9,6 +9,7 @@
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
+#include "storage/command/effect.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -408,14 +409,20 @@ requests::Statements encode(const Client& client, std::span<const Stream::Statem
 void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then) {
   using Response = Result<requests::Requests::Response>;
   // A follower may not have the table yet that the client has just created.
-  const bool describes = command::RequestReader(command::first_request(request)).flags().describes;
-  database_.run(std::move(request), describes ? execution::Level::kWeak : client_.level,
-                reads_only || !client_.may_write,
-                posted<Response>(database_, [this, then = std::move(then)](Response response) {
-                  may_have_written_ |= response.ok() ? response->index != raft::Index()
-                                                     : response.error().code() == Code::kUnknown;
-                  then(std::move(response));
-                }));
+  command::RequestReader reader(command::first_request(request));
+  const bool describes = reader.flags().describes;
+  reads_only |= !client_.may_write;
+  bool may_write = false;
+  while (!reads_only && !describes && !may_write && reader.next_text())
+    may_write = sql::verb_of(reader.sql()) != sql::Verb::kSelect;
+  auto report = [this, may_write, then = std::move(then)](Response response) {
+    if (!response.ok() && may_write && command::may_be_stored(response.error()))
+      return then(Status(Code::kUnknown, response.error().text()));
+    may_have_written_ |= response.ok() && response->index != raft::Index();
+    then(std::move(response));
+  };
+  database_.run(std::move(request), describes ? execution::Level::kWeak : client_.level, reads_only,
+                posted<Response>(database_, std::move(report)));
 }
 
 void Stream::call(Call::End end, Bytes request, OnReply then) {

@@ -126,17 +126,15 @@ net::Response refused(const RequestOptions& options, const Status& why) {
   return failed_request(options, why.text());
 }
 
-net::Response with_outcome(net::Response response, Outcome outcome) {
+net::Response with_outcome(net::Response response, command::Effect effect) {
+  if (effect == command::Effect::kAsResultsSay) return response;
   response.headers.emplace_back("X-Rqlite-Outcome",
-                                outcome == Outcome::kUnknown ? "unknown" : "not-stored");
+                                effect == command::Effect::kUnknown ? "unknown" : "not-stored");
   return response;
 }
 
 net::Response refused_write(const RequestOptions& options, const Status& why) {
-  const Code code = why.code();
-  const bool is_unknown =
-      code == Code::kUnknown || code == Code::kDeadline || code == Code::kFailed;
-  return with_outcome(refused(options, why), is_unknown ? Outcome::kUnknown : Outcome::kNotStored);
+  return with_outcome(refused(options, why), command::effect_of(why));
 }
 
 net::Response with_number(net::Response response, std::uint64_t number) {
@@ -172,7 +170,7 @@ bool refuses_write(const LocalNode& node, net::Reply& reply) {
   if (!node.is_open()) return false;
   const Status takes = node.cluster()->takes_writes();
   if (!takes.ok())
-    reply.send(with_outcome(net::Response::text(503, takes.text()), Outcome::kNotStored));
+    reply.send(with_outcome(net::Response::text(503, takes.text()), command::Effect::kNotRun));
   return !takes.ok();
 }
 

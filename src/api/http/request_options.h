@@ -13,6 +13,7 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/net/message.h"
+#include "storage/command/effect.h"
 
 namespace rqlite::http {
 
@@ -89,8 +90,7 @@ net::Response leader_not_found(Counters& counters);
 net::Response refused(const RequestOptions& options, const Status& why);
 
 // Tells the client of a failed write, in the header X-Rqlite-Outcome, whether it may be stored.
-enum class Outcome : std::uint8_t { kNotStored, kUnknown };
-net::Response with_outcome(net::Response response, Outcome outcome);
+net::Response with_outcome(net::Response response, command::Effect effect);
 // As refused(), with the outcome that `why` implies.
 net::Response refused_write(const RequestOptions& options, const Status& why);
 

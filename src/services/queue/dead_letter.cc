@@ -15,6 +15,7 @@
 namespace rqlite::queue {
 namespace {
 
+using command::Effect;
 using Key = command::RequestResult::Key;
 
 constexpr std::size_t kErrorBytesMax = 4096;
@@ -123,16 +124,13 @@ void FailedRequest::set_result(const command::RequestResult& result) {
   }
   key = result.key;
   error = first.substr(0, kErrorBytesMax);
-  may_have_been_stored = result.has_partial_statement;
-  if (result.is_refused || result.key == Key::kReused) {
-    kind = Kind::kNotExecuted;
-  } else if (result.error == command::kOutcomeNotKept) {
-    kind = Kind::kUnknown;
-  }
+  effect = command::effect_of(result);
+  is_delivered = !result.is_refused;
+  may_have_been_stored = result.has_partial_statement && effect == Effect::kAsResultsSay;
 }
 
 bool needs_dead_letter(const command::RequestResult& result) {
-  return result.failed_everywhere() && result.error != command::kResultsNotKept;
+  return result.failed_everywhere() && !result.has_lost_results();
 }
 
 DeadLetter make_dead_letter(const FailedRequest& failed) {
@@ -144,8 +142,8 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
   const std::vector<bool>& several = shape.has_several_statements;
   const bool is_atomic = reader.flags().transaction || (several.size() == 1 && !several.front());
   std::vector<bool> keeps;
-  if (failed.kind != FailedRequest::Kind::kExecuted) {
-    letter.may_have_been_stored = failed.kind == FailedRequest::Kind::kUnknown;
+  if (failed.effect != Effect::kAsResultsSay) {
+    letter.may_have_been_stored = failed.effect == Effect::kUnknown;
   } else if (shape.controls_transactions ||
              (!is_atomic && failed.errors.size() != several.size())) {
     letter.may_have_been_stored = true;
@@ -164,7 +162,7 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
   // The original of a duplicate may have had a letter too.
   letter.may_have_been_stored |= failed.may_have_been_stored || failed.key == Key::kReplayed;
   // If the request may not have run, its client may have sent it again with the same key.
-  const bool keeps_key = failed.kind != FailedRequest::Kind::kExecuted &&
+  const bool keeps_key = (failed.effect == Effect::kNotRun || failed.effect == Effect::kUnknown) &&
                          failed.key == Key::kFirst && !reader.key().empty();
   letter.encoded = keeps_key
                        ? failed.encoded
@@ -173,7 +171,7 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
 }
 
 bool update_dead_letter(DeadLetter& letter, const FailedRequest& copy) {
-  if (copy.kind == FailedRequest::Kind::kResolved) return false;
+  if (copy.is_resolved) return false;
   if (reader_of(copy.encoded).key() != reader_of(letter.encoded).key()) return true;
   DeadLetter rest = make_dead_letter(copy);
   letter.error = std::move(rest.error);

@@ -7,6 +7,7 @@
 
 #include "common/base/bytes.h"
 #include "services/queue/spool_segment.h"
+#include "storage/command/effect.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
@@ -21,15 +22,11 @@ struct FailedRequest {
   Bytes encoded;
   std::uint64_t resends = 0;  // the number of the dead letter that it repeats; 0: none
   std::string error = {};     // the first one
-  enum class Kind {
-    kExecuted,     // with an error
-    kNotExecuted,  // and never will be
-    kUnknown,      // it may even have succeeded
-    kResolved,     // it repeats a dead letter, and has succeeded
-  };
-  Kind kind = Kind::kExecuted;
+  command::Effect effect = command::Effect::kAsResultsSay;
+  bool is_delivered = true;  // the failure is the request's own, and not one of its delivery
+  bool is_resolved = false;  // it repeats a dead letter, and has succeeded
   command::RequestResult::Key key = command::RequestResult::Key::kFirst;
-  // With kExecuted: whether each result has an error. Empty if the request has no results.
+  // With kAsResultsSay: whether each result has an error. Empty if the request has no results.
   std::vector<bool> errors = {};
   bool may_have_been_stored = false;
 

@@ -9,16 +9,6 @@
 #include "common/base/log.h"
 
 namespace rqlite::queue {
-namespace {
-
-// Whether the failure is the request's own, and not one of its delivery.
-bool has_reached_the_log(const FailedRequest& failed) {
-  return failed.kind == FailedRequest::Kind::kExecuted ||
-         failed.error == command::kOutcomeNotKept ||
-         failed.key != command::RequestResult::Key::kFirst;
-}
-
-}  // namespace
 
 void DeadLetters::Segment::append(Bytes& records, const DeadLetter& letter) {
   const std::size_t before = records.size();
@@ -89,7 +79,7 @@ void DeadLetters::add(std::vector<FailedRequest> failures) {
     if (each.resends != 0) {
       usage_.pending_updates++;
       added_updates_.push_back(std::move(each));
-    } else if (options_.bytes_max > 0 || !has_reached_the_log(each)) {
+    } else if (options_.bytes_max > 0 || !each.is_delivered) {
       unwritten_.push_back({each.stream, make_dead_letter(each)});
       usage_.pending++;
       usage_.pending_bytes += unwritten_.back().letter.encoded.size();

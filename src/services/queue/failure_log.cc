@@ -13,8 +13,7 @@ constexpr std::size_t kLoggedErrorBytesMax = 300;
 }  // namespace
 
 bool FailureLog::note(const command::RequestResult& result) {
-  bool is_due =
-      !result.error.empty() && result.error != command::kResultsNotKept && count(result.error);
+  bool is_due = !result.error.empty() && !result.has_lost_results() && count(result.error);
   for (const command::StatementResult& each : result.statements) {
     if (!each.error.empty()) is_due |= count(each.error);
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "storage/command/effect.h"
 
 namespace rqlite::queue {
 namespace {
@@ -184,7 +185,7 @@ Pipeline::Failure Pipeline::failed(std::uint64_t first, const Status& why, TimeP
   const auto flight = find(first);
   if (flight == in_flight_.end()) return Failure::kNoOutage;
   flight->attempt = 0;
-  if (why.code() == Code::kUnknown) flight->in_doubt = true;
+  if (command::may_be_stored(why)) flight->in_doubt = true;
   // If a write fails, its successors may come before it in the log, even if another copy of it is
   // applied by now. They are not affected if a question fails.
   const auto end = flight->asks ? std::next(flight) : in_flight_.end();

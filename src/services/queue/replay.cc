@@ -195,8 +195,8 @@ Status Replay::strand(const std::string& why, bool may_have_been_stored) {
     if (each.statements == 0) continue;
     FailedRequest& failed = failures.emplace_back(take_failed(stream.id(), each));
     failed.error = "not delivered: " + why;
-    failed.kind =
-        may_have_been_stored ? FailedRequest::Kind::kUnknown : FailedRequest::Kind::kNotExecuted;
+    failed.effect = may_have_been_stored ? command::Effect::kUnknown : command::Effect::kNotRun;
+    failed.is_delivered = false;
   }
   deps_.dead_letters.add(std::move(failures));
   reported_ = requests->back().number;

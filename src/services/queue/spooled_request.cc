@@ -37,7 +37,7 @@ void add_failure(std::vector<FailedRequest>& to, StreamId stream, Request& reque
       !(request.waiter && request.waiter->takes_failure(request.encoded, result))) {
     to.emplace_back(take_failed(stream, request)).set_result(result);
   } else if (request.resends != 0) {
-    to.emplace_back(take_failed(stream, request)).kind = FailedRequest::Kind::kResolved;
+    to.emplace_back(take_failed(stream, request)).is_resolved = true;
   }
 }
 

@@ -10,6 +10,7 @@
 
 #include "common/base/duration.h"
 #include "common/base/random.h"
+#include "storage/command/effect.h"
 #include "storage/execution/slow_log.h"
 
 namespace rqlite::transactions {
@@ -508,7 +509,7 @@ void Host::commit(const Open& transaction) {
   auto then = [this, transaction](Result<requests::Requests::Response> response) {
     if (!response.ok()) {
       const Status& why = response.error();
-      if (why.code() != Code::kUnknown) return abort(transaction, why);
+      if (!command::may_be_stored(why)) return abort(transaction, why);
       return end(transaction,
                  {State::kUnknown, "the transaction may or may not be committed: " + why.text()});
     }

@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "services/history/awaiting.h"
 #include "services/undo/database.h"
+#include "storage/command/effect.h"
 #include "storage/command/request.h"
 #include "storage/replica/store.h"
 
@@ -97,7 +98,7 @@ Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements)
   if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
   if (!applied->ok()) {
     const Status& why = applied->error();
-    return why.code() == Code::kDeadline ? Status(Code::kUnknown, why.text()) : why;
+    return command::may_be_stored(why) ? Status(Code::kUnknown, why.text()) : why;
   }
   const command::RequestResult& result = (*applied)->results.front();
   if (!result.error.empty()) return invalid(result.error);

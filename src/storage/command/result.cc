@@ -180,6 +180,8 @@ BytesView RequestResult::first_error() const {
   return first;
 }
 
+bool RequestResult::has_lost_results() const { return error == kResultsNotKept; }
+
 bool RequestResult::ok() const {
   return error.empty() &&
          std::all_of(statements.begin(), statements.end(),

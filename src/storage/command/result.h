@@ -113,10 +113,8 @@ struct RequestResult {
   [[nodiscard]] BytesView first_error() const;
   // Whether it is a part of a script that has run, and was undone with its commits.
   [[nodiscard]] bool is_undone() const { return !error.empty() && !session.empty(); }
-  // Whether it has failed as a whole, and is known to have left nothing.
-  [[nodiscard]] bool has_stored_nothing() const {
-    return is_refused || is_rolled_back || is_undone();
-  }
+  // Whether it has succeeded earlier, and `error` only says that its results are gone.
+  [[nodiscard]] bool has_lost_results() const;
   // Whether it takes so long to format that other clients must not wait for it.
   [[nodiscard]] bool is_large() const;
   // Whether it failed on all members.

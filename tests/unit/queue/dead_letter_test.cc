@@ -60,6 +60,12 @@ TEST(DeadLetter, RefusedRequestIsKeptWholeAndUnmarked) {
   EXPECT_EQ(kept_of({"BEGIN", "a", "END"}, *command::decode_result(kept)), "[BEGIN][a][END]");
 }
 
+TEST(DeadLetter, RolledBackRequestIsKeptWholeAndUnmarked) {
+  command::RequestResult result = failed_whole("too many rows");
+  result.is_rolled_back = result.has_partial_statement = true;
+  EXPECT_EQ(kept_of({"BEGIN", "a", "b; c"}, result), "[BEGIN][a][b; c]");
+}
+
 TEST(DeadLetter, KeepsAWholeTransaction) {
   EXPECT_EQ(kept_of({"a", "b; c", "d"}, results_like(".x"), true), "[a][b; c][d]");
   EXPECT_EQ(kept_of({"a", "b"}, failed_whole("FOREIGN KEY"), true), "[a][b]");
@@ -100,7 +106,7 @@ TEST(DeadLetter, RequestThatNeverRanKeepsTheKeyOfItsClient) {
   FailedRequest failed;
   command::RequestBuilder(failed.encoded, {}, "key").begin_statement("a");
   EXPECT_NE(make_dead_letter(failed).encoded, failed.encoded);
-  failed.kind = FailedRequest::Kind::kNotExecuted;
+  failed.effect = command::Effect::kNotRun;
   EXPECT_EQ(make_dead_letter(failed).encoded, failed.encoded);
 }
 

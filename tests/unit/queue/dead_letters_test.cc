@@ -153,8 +153,7 @@ TEST_F(DeadLettersTest, ListShowsUpdatesThatAFullDiskCannotTake) {
   add(1, 2);
   files_.set_capacity(files_.used_bytes());
   fail_again(letter(1), "again");
-  letters_->add(
-      {{.stream = {1, 1}, .encoded = {}, .resends = 2, .kind = FailedRequest::Kind::kResolved}});
+  letters_->add({{.stream = {1, 1}, .encoded = {}, .resends = 2, .is_resolved = true}});
   ASSERT_FALSE(letters_->write().ok());
   EXPECT_THAT(numbers(), ElementsAre(1));
   EXPECT_EQ(letter(1).error, "again");

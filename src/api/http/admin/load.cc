@@ -221,10 +221,11 @@ void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net
 // loaded.
 net::Response load_unanswered(const RequestOptions& options, const Upload& body,
                               const Status& why) {
-  const bool unknown = why.code() == Code::kUnknown;
+  const bool unknown = command::may_be_stored(why);
   if (!body.is_database()) {
     const char* what = unknown ? kTextUnknown : "the SQL was not executed";
-    return failed_request(options, why.with_context(what).text());
+    return with_outcome(failed_request(options, why.with_context(what).text()),
+                        command::effect_of(why));
   }
   const char* what = unknown ? kDatabaseUnknown : "the database was not loaded";
   return net::Response::text(500, why.with_context(what).text());

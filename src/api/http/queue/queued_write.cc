@@ -21,6 +21,7 @@ struct QueuedOutcome {
   std::uint64_t number = 0;
   bool is_safe = true;  // see queued_status()
   raft::Index index = {};
+  command::Effect effect = command::Effect::kAsResultsSay;
   command::RequestResult result = {};
 };
 
@@ -84,8 +85,7 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
 
   bool takes_failure(BytesView encoded, const command::RequestResult& result) override {
     const bool client_notices =
-        write_->client_.reads_results() || result.is_refused ||
-        result.key == command::RequestResult::Key::kReused ||
+        write_->client_.reads_results() || command::effect_of(result) == command::Effect::kNotRun ||
         (write_->are_letters_full_ && queue::is_repeatable(encoded, result));
     is_returned_ = client_notices && !write_->is_decided_.exchange(true);
     has_dead_letter_ = !is_returned_;
@@ -95,15 +95,17 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
     QueuedOutcome outcome{.state = is_returned_ ? QueuedState::kReturned : QueuedState::kExecuted,
                           .number = number,
                           .index = index,
+                          .effect = command::effect_of(result),
                           .result = std::move(result)};
     if (has_dead_letter_) return write_->respond_when_safe(std::move(outcome));
     write_->respond(std::move(outcome));
   }
   void failed(std::uint64_t number, const Status& why) override {
     write_->respond(
-        {.state = why.code() == Code::kUnknown ? QueuedState::kInDoubt : QueuedState::kAbandoned,
+        {.state = command::may_be_stored(why) ? QueuedState::kInDoubt : QueuedState::kAbandoned,
          .number = number,
          .is_safe = write_->queue_.may_acknowledge(number),
+         .effect = command::effect_of(why),
          .result = {.statements = {}, .error = why.text()}});
   }
 
@@ -195,7 +197,7 @@ void QueuedWrite::on_timeout() {
 void QueuedWrite::refuse(const Status& why) const {
   // If the node is stopping, the client may retry.
   reply_->send(why.code() == Code::kUnavailable
-                   ? with_outcome(retry_later(why.text()), Outcome::kNotStored)
+                   ? with_outcome(retry_later(why.text()), command::effect_of(why))
                    : refused_write(options_, why));
 }
 
@@ -223,18 +225,16 @@ void QueuedWrite::respond_when_safe(QueuedOutcome outcome) {
 
 net::Response QueuedWrite::response_to(const QueuedOutcome& outcome) const {
   const int status = queued_status(client_, outcome.state, outcome.is_safe);
-  return with_node(status == 408 ? queue_wait_timeout(outcome.number)
-                                 : with_number(results_of(outcome, status), outcome.number),
-                   node_);
+  if (status == 408) return with_node(queue_wait_timeout(outcome.number), node_);
+  net::Response response = with_outcome(results_of(outcome, status), outcome.effect);
+  return with_node(with_number(std::move(response), outcome.number), node_);
 }
 
 net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, int status) const {
   const command::RequestResult& result = outcome.result;
-  if (outcome.state == QueuedState::kInDoubt) {
-    return with_outcome(failed_request(options_, result.error), Outcome::kUnknown);
-  }
+  if (outcome.state == QueuedState::kInDoubt) return failed_request(options_, result.error);
   if (status == 503 && result.key != command::RequestResult::Key::kReused) {
-    const bool has_run = outcome.state == QueuedState::kReturned && !result.is_refused;
+    const bool has_run = outcome.effect != command::Effect::kNotRun;
     return as_retry_later(failed_request(
         options_,
         std::string(result.first_error()) +

@@ -38,8 +38,7 @@ class ResultsReply final : public net::ResponseMaker {
       if (line != 0) response.headers.emplace_back(kErrorLineHeader, std::to_string(line));
     }
     note_key(response, result_);
-    if (!result_.has_stored_nothing()) return response;
-    return with_outcome(std::move(response), Outcome::kNotStored);
+    return with_outcome(std::move(response), command::effect_of(result_));
   }
 
  private:

@@ -40,7 +40,7 @@ std::optional<net::Response> check_statements(LocalNode& node, const RequestOpti
   const std::string why = route.may_write ? node.refusal(*parsed) : parsed->forbidden;
   if (why.empty()) return std::nullopt;
   net::Response response = failed_request(options, why);
-  return route.may_write ? with_outcome(std::move(response), Outcome::kNotStored) : response;
+  return route.may_write ? with_outcome(std::move(response), command::Effect::kNotRun) : response;
 }
 
 std::optional<Bytes> accept_statements(LocalNode& node, net::Request& request,
