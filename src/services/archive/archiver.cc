@@ -22,10 +22,6 @@ history::Digest digest_in(const history::Catalog& catalog, std::uint64_t index) 
   return digest.ok() ? *digest : history::Digest::random(index << 1U);
 }
 
-bool may_have_changed(const execution::RequestEffect& effect) {
-  return effect.has_run && !effect.is_void;
-}
-
 Status lacks_history() {
   return {Code::kNotLeader,
           "this node does not lead, and its history does not continue the archive"};
@@ -270,7 +266,7 @@ Status Archiver::advance(const history::Catalog& catalog, std::uint64_t through)
 
 Status Archiver::add_writes(const history::Catalog& catalog, const history::Base& recorded_by,
                             std::uint64_t through) {
-  Object segment{.last = through};
+  Object segment{.last = through, .unix_milliseconds = Object::kUnchanged};
   std::optional<command::Header> newest;
   Bytes content = start_block(recorded_by);
   history::WritesBlock block;
@@ -278,7 +274,7 @@ Status Archiver::add_writes(const history::Catalog& catalog, const history::Base
       catalog.read(read_until_, through, [&](const history::Entry& entry) -> Result<bool> {
         block.add(entry.header, entry.requests, entry.effects);
         newest = entry.header;
-        if (std::ranges::any_of(entry.effects, may_have_changed)) {
+        if (std::ranges::any_of(entry.effects, &execution::RequestEffect::may_have_changed)) {
           segment.unix_milliseconds =
               std::max(segment.unix_milliseconds, newest->unix_milliseconds);
         }
@@ -314,8 +310,9 @@ Status Archiver::add_gap(const history::Catalog& catalog, Object gap) {
 
 Status Archiver::close(const history::Catalog& catalog) {
   if (head_->last == read_until_) return {};
-  return append({.last = read_until_, .digest = head_->digest},
-                start_block(catalog.intervals.back().base));
+  return append(
+      {.last = read_until_, .unix_milliseconds = Object::kUnchanged, .digest = head_->digest},
+      start_block(catalog.intervals.back().base));
 }
 
 Bytes Archiver::start_block(const history::Base& recorded_by) const {

@@ -34,9 +34,8 @@ Result<std::int64_t> last_change_after(const Bucket& bucket, const Object& base,
   const Result<std::vector<Object>> segments =
       bucket.segments(base.cluster, (after == 0 ? base.last : after) + 1);
   if (!segments.ok()) return segments.error();
-  std::int64_t time = 0;
-  for (const Object& each : *segments) time = std::max(time, each.unix_milliseconds);
-  if (time != 0 || base.last <= after) return time;
+  Result<std::int64_t> time = bucket.last_change_in(*segments, base.unix_milliseconds);
+  if (!time.ok() || *time != 0 || base.last <= after) return time;
   // The base's last entries may have changed nothing.
   const Result<std::optional<backup::Stored>> stored =
       bucket.storage().find(bucket.backup_of(base));

@@ -10,6 +10,7 @@
 
 #include "common/base/check.h"
 #include "common/base/text.h"
+#include "services/archive/content.h"
 #include "services/backup/object_names.h"
 
 namespace rqlite::archive {
@@ -26,9 +27,10 @@ std::uint32_t series_of(std::string_view name) {
 
 }  // namespace
 
-Bucket::Bucket(backup::Storage& storage, std::string name)
+Bucket::Bucket(backup::Storage& storage, std::string name, backup::GetIdentities identities)
     : storage_(storage),
       name_(std::move(name)),
+      identities_(std::move(identities)),
       root_(std::string(backup::folder_of(name_)) + "history/"),
       series_(series_of(name_)),
       pointer_prefix_(prefix_of("backup")) {}
@@ -185,6 +187,20 @@ Result<std::vector<Object>> Bucket::list(const std::string& cluster,
     objects.push_back(std::move(*object));
   }
   return objects;
+}
+
+Result<std::int64_t> Bucket::last_change_in(const std::vector<Object>& segments,
+                                            std::int64_t if_unreadable) const {
+  std::int64_t time = 0;
+  for (auto each = segments.rbegin(); each != segments.rend(); ++each) {
+    time = std::max(time, each->unix_milliseconds);
+    if (time != 0 || !each->is_undated()) continue;
+    Result<Bytes> bytes = get(*each);
+    if (!bytes.ok() && bytes.error().code() != Code::kInvalid) return bytes.error();
+    if (bytes.ok()) bytes = decrypted(*std::move(bytes), identities_);
+    time = bytes.ok() ? WritesContent::last_change(*bytes).value_or(if_unreadable) : if_unreadable;
+  }
+  return time;
 }
 
 Status Bucket::put(Object& object, BytesView stored) const {

@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "services/archive/object.h"
+#include "services/backup/encryption.h"
 #include "services/backup/storage.h"
 
 namespace rqlite::archive {
@@ -17,8 +18,8 @@ namespace rqlite::archive {
 // in any kind of storage. All calls block; one thread at a time. Errors name the object.
 class Bucket {
  public:
-  // `name` has no time stamp. `storage` must outlive *this.
-  Bucket(backup::Storage& storage, std::string name);
+  // `name` has no time stamp. `storage` must outlive *this. A leader may have no `identities`.
+  Bucket(backup::Storage& storage, std::string name, backup::GetIdentities identities = nullptr);
 
   [[nodiscard]] backup::Storage& storage() const { return storage_; }
   [[nodiscard]] const std::string& name() const { return name_; }
@@ -49,6 +50,10 @@ class Bucket {
   // Those whose last entry is from `from` to `through`, in the order of their last entries.
   [[nodiscard]] Result<std::vector<Object>> segments(const std::string& cluster, std::uint64_t from,
                                                      std::uint64_t through = UINT64_MAX) const;
+  // The time of the last change in these segments, in Unix milliseconds; 0: there is none. An
+  // undated segment that is encrypted or corrupt counts as a change at `if_unreadable`.
+  [[nodiscard]] Result<std::int64_t> last_change_in(const std::vector<Object>& segments,
+                                                    std::int64_t if_unreadable) const;
 
   // "history/backup-<series>-<stamp>-<cluster id>" tells which folder has the base of a backup.
   // Each restore begins a folder, so there can be too many to list them all. A pointer is stored
@@ -77,6 +82,7 @@ class Bucket {
 
   backup::Storage& storage_;
   const std::string name_;
+  const backup::GetIdentities identities_;
   const std::string root_;
   const std::uint32_t series_;
   const std::string pointer_prefix_;

@@ -1,5 +1,6 @@
 #include "services/archive/content.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "common/base/json_text.h"
 #include "common/json/config.h"
 #include "services/backup/packing.h"
+#include "services/history/entry.h"
 
 namespace rqlite::archive {
 namespace {
@@ -61,6 +63,22 @@ Result<WritesContent> WritesContent::decode(BytesView bytes) {
   return content;
 }
 
+std::optional<std::int64_t> WritesContent::last_change(BytesView bytes) {
+  const Result<WritesContent> content = decode(bytes);
+  if (!content.ok()) return std::nullopt;
+  std::int64_t time = 0;
+  Bytes plain;
+  for (const history::Block& block : content->blocks) {
+    const Result<std::vector<history::Entry>> entries = history::decode_writes(block, plain);
+    if (!entries.ok()) return std::nullopt;
+    for (const history::Entry& entry : *entries) {
+      if (std::ranges::any_of(entry.effects, &execution::RequestEffect::may_have_changed))
+        time = std::max(time, entry.header.unix_milliseconds);
+    }
+  }
+  return time;
+}
+
 Result<Bytes> encrypted(BytesView plain, const std::vector<age::Recipient>& recipients) {
   Bytes stored;
   backup::Packer packer(false, stored);
@@ -73,6 +91,7 @@ Result<Bytes> encrypted(BytesView plain, const std::vector<age::Recipient>& reci
 // Not with backup::Unpacker: a block's checksum may look like the beginning of a gzip file.
 Result<Bytes> decrypted(Bytes stored, const backup::GetIdentities& identities) {
   if (!age::is_encrypted(stored)) return stored;
+  if (!identities) return invalid("it is encrypted");
   Result<std::vector<age::Identity>> keys = identities();
   if (!keys.ok()) return keys.error();
   Bytes plain;

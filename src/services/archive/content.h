@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +33,8 @@ struct WritesContent {
   std::vector<history::Block> blocks;  // views into the decoded bytes
 
   static Result<WritesContent> decode(BytesView bytes);
+  // In Unix milliseconds; 0: nothing has changed; nullopt: the bytes are malformed.
+  static std::optional<std::int64_t> last_change(BytesView bytes);
 };
 
 // With recipients, each object is an age file.

@@ -69,8 +69,12 @@ Result<Listing> list_archived(const Reader& reader, std::string cluster,
   const std::int64_t since =
       filter.since ? history::unix_milliseconds_of(*filter.since) : INT64_MIN;
   std::erase_if(*segments, [&](const Object& each) { return each.after >= through; });
+  auto first = segments->begin();
+  for (auto each = first; each != segments->end() && each->unix_milliseconds < since; ++each) {
+    if (each->unix_milliseconds > 0 || (each == first && !each->is_undated())) first = each + 1;
+  }
+  segments->erase(segments->begin(), first);
   std::ranges::reverse(*segments);
-  while (!segments->empty() && segments->back().unix_milliseconds < since) segments->pop_back();
 
   Prefetcher downloads(reader, *segments);
   std::uint64_t done = 0;

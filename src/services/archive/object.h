@@ -29,7 +29,7 @@ struct Object {
   std::string cluster = {};  // the name of its folder
   std::uint64_t after = 0;
   std::uint64_t last = 0;
-  // Of the copy, the latest change, or the load; 0 for a gap, and if nothing has changed.
+  // Of the copy, the latest change, or the load; 0 for a gap; kUnchanged. See is_undated().
   std::int64_t unix_milliseconds = 0;
   history::Digest digest = {};  // of the state after `last`
   // Of a base: the backup's time stamp in Unix seconds; a hash of its configured name, because
@@ -39,9 +39,12 @@ struct Object {
   std::uint32_t engine = 0;
   std::uint64_t checksum = 0;  // see checksum_with()
 
+  static constexpr std::int64_t kUnchanged = -1;
   static constexpr std::string_view kBasePrefix = "base-";
   static constexpr std::string_view kSegmentPrefix = "log-";
 
+  // Release 0.6.0 took some changes for none, so only the content of such a segment tells.
+  [[nodiscard]] bool is_undated() const { return kind == Kind::kWrites && unix_milliseconds == 0; }
   [[nodiscard]] std::string name() const;
   // Nullopt unless name() makes exactly this name.
   static std::optional<Object> parse(std::string cluster, std::string_view name);

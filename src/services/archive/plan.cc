@@ -99,10 +99,11 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
 Status choose_branch(const Bucket& bucket, Plan& plan) {
   Result<std::vector<Branch>> branches = find_branches(bucket, kLinksChecked);
   if (!branches.ok()) return branches.error();
-  Branch chosen{*plan.base, plan.base->unix_milliseconds};
-  for (const Object& each : plan.segments) {
-    chosen.changed_at = std::max(chosen.changed_at, each.unix_milliseconds);
-  }
+  if (branches->empty()) return {};
+  const Result<std::int64_t> changed_at =
+      bucket.last_change_in(plan.segments, plan.base->unix_milliseconds);
+  if (!changed_at.ok()) return changed_at.error();
+  Branch chosen{*plan.base, std::max(plan.base->unix_milliseconds, *changed_at)};
   // The time of a backup is not that of its last change.
   const auto own = std::ranges::find(*branches, chosen.base, &Branch::base);
   if (own != branches->end()) chosen = *own;
@@ -271,12 +272,11 @@ Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
       }
     }
     const Result<std::vector<Object>> segments =
-        bucket.segments(cluster, is_known ? version->index + 1 : 0);
+        bucket.segments(cluster, is_known ? version->index + 1 : 0, next_base);
     if (!segments.ok()) return segments.error();
-    const auto follows = [&](const Object& segment) {
-      return segment.last <= next_base && segment.unix_milliseconds > (is_known ? 0 : time);
-    };
-    if (std::ranges::any_of(*segments, follows)) {
+    const Result<std::int64_t> changed_at = bucket.last_change_in(*segments, INT64_MAX);
+    if (!changed_at.ok()) return changed_at.error();
+    if (*changed_at > (is_known ? 0 : time)) {
       return invalid(fmt::format("the object {}{}*.json that describes the backup {} is missing",
                                  bucket.folder_of(cluster), Object::kBasePrefix, backup));
     }

@@ -26,7 +26,7 @@ struct Reader {
   backup::GetIdentities identities;
   history::Progress& progress;
 
-  [[nodiscard]] Bucket bucket() const { return {*storages.front(), name}; }
+  [[nodiscard]] Bucket bucket() const { return {*storages.front(), name, identities}; }
   // The checked and decrypted content. Blocks. Errors name the object.
   [[nodiscard]] Result<Bytes> read(const Object& object) const {
     return open(object, bucket().get(object));

@@ -7,6 +7,7 @@
 #include <protozero/varint.hpp>
 
 #include "storage/command/level.h"
+#include "storage/command/request.h"
 
 namespace rqlite::history {
 namespace {
@@ -31,6 +32,18 @@ constexpr std::uint64_t kHasGrowth = 2;
 constexpr std::uint64_t kCountsRewrites = 4;
 constexpr std::uint64_t kCountsCopies = 8;
 constexpr std::uint64_t kHasDetails = 16;
+
+// How `is_void` is stored if it is true. Earlier releases store 1, and take all but 0 for true.
+constexpr std::uint64_t kVoid = 2;
+
+// Whether a 1 is right. Release 0.6.0 also stored it for successful requests with a session of
+// their own that had changed rows. The rows of SQLite's own tables show neither in `rows` nor in
+// `tables`.
+bool confirms_old_mark(const execution::RequestEffect& effect, BytesView request) {
+  if (effect.error != 0 || (effect.rows == 0 && !effect.tables.empty())) return true;
+  const command::RequestReader reader(request);
+  return effect.rows == 0 && !reader.flags().has_own_session() && !reader.user().is_limited();
+}
 
 // Differences wrap around.
 std::uint64_t step_between(std::int64_t from, std::int64_t to) {
@@ -86,7 +99,9 @@ class EntryReader {
     effect.ids = bytes(number());
     if ((flags & kHasDetails) == 0) return;
     effect.dropped_rows = number();
-    effect.is_void = number() != 0;
+    const std::uint64_t mark = number();
+    effect.is_void =
+        mark == kVoid || (mark != 0 && confirms_old_mark(effect, entry.requests.back()));
     effect.message = bytes(number());
   }
 
@@ -153,7 +168,7 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
     plain_ += effect.ids;
     rowid_ = effect.last_rowid;
     if (!has_details) continue;
-    append_varints(plain_, effect.dropped_rows, effect.is_void ? 1U : 0U, effect.message.size());
+    append_varints(plain_, effect.dropped_rows, effect.is_void ? kVoid : 0, effect.message.size());
     plain_ += effect.message;
   }
 }

@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/sql/shape.h"
+#include "storage/command/effect.h"
 #include "storage/sqlite/sql_text.h"
 
 namespace rqlite::execution {
@@ -319,7 +320,8 @@ void GroupApply::keep(const Item& item) {
     effect.has_run = true;
     note_first_shared_error(result, effect);
     effect.is_void =
-        effect.error != 0 ? !writer_.summary().has_written : writer_.has_changed_nothing();
+        command::effect_of(result) == command::Effect::kRolledBack ||
+        (effect.error != 0 ? !writer_.summary().has_written : writer_.has_changed_nothing());
     effect.dropped_rows = writer_.summary().dropped_rows;
     effect.rows = writer_.summary().rows;
     effect.last_rowid = writer_.summary().last_rowid;

@@ -22,8 +22,9 @@ struct RequestEffect {
   // Only for people who read the list of writes. History keeps these from level 5 on.
   Bytes message = {};              // the beginning of the text of `error`
   std::uint64_t dropped_rows = 0;  // as in sqlite::WriteSummary
-  bool is_void = false;  // it has changed nothing; with an error: no statement has written
+  bool is_void = false;            // it is known to have changed nothing
 
+  [[nodiscard]] bool may_have_changed() const { return has_run && !is_void; }
   friend bool operator==(const RequestEffect&, const RequestEffect&) = default;
 };
 

@@ -199,7 +199,7 @@ Status RequestRunner::run_uncounted(RequestReader reader, RequestResult& result)
   Outcome outcome = run_setup_and_statements(run);
   if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
   CHECK(outcome != Outcome::kUngroup);
-  writer_.count_growth();
+  writer_.count_changes();
   return outcome == Outcome::kDone ? Status() : trouble_;
 }
 
@@ -343,8 +343,8 @@ RequestRunner::Outcome RequestRunner::run_in_group(BytesView request, RequestRes
     Run run(*this, Placement::kInGroup, reader, result);
     outcome = run.rules.is_atomic ? run_atomic_in_group(run) : run_statements(run);
   }
+  writer_.count_changes();
   writer_.end_own_session();
-  writer_.count_growth();
   // Only a request that runs alone can be undone as a whole.
   return outcome == Outcome::kDone && has_changed_too_many_rows() ? Outcome::kUngroup : outcome;
 }

@@ -216,19 +216,21 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   summary_.rows = 0;
   summary_.dropped_rows = 0;
   summary_.has_written = false;
+  has_changed_rows_ = true;
   summary_.last_rowid = 0;
   summary_.tables.clear();
   summary_.ids.clear();
 }
 
 bool Writer::has_changed_nothing() {
-  // Unlike the summary, this counts the rows of SQLite's own tables, too.
-  if (connection_->counters().total_changes != counters_before_.total_changes) return false;
+  if (has_changed_rows_ || summary_.rows != 0) return false;
   // The requests of a group share their pages, but can change only rows.
   return !connection_->is_autocommit() || commits() == commits_before_;
 }
 
-void Writer::count_growth() {
+void Writer::count_changes() {
+  // Unlike the summary, this counts the rows of SQLite's own tables, too.
+  has_changed_rows_ = connection_->counters().total_changes != counters_before_.total_changes;
   const sqlite::Meter& meter = connection_->meter();
   const std::int64_t rewritten = meter.rewritten_bytes() - rewritten_bytes_before_;
   // The other half is for a journal, which ends with its request.

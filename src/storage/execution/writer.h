@@ -120,8 +120,8 @@ class Writer {
   // Call when it has exceeded that. From then on, the session is the same whether or not the last
   // statement has run: its counters are those from before the request.
   void abort_request();
-  // Call once it has stored all that it will.
-  void count_growth();
+  // Call once it has stored all that it will, and before its own session ends.
+  void count_changes();
   // See command::Header::is_tentative. Whether the entry ends before its next request, and whether
   // it ends before the one that has just run, which put_back() must then undo.
   [[nodiscard]] bool defers_entry() const {
@@ -277,6 +277,7 @@ class Writer {
   std::uint64_t cache_bytes_ = 0;
   DatabaseTally tally_;
   sqlite::TableWrites table_writes_;
+  bool has_changed_rows_ = true;  // the last request; true until count_changes() knows better
   sqlite::WriteSummary summary_;
   bool summarizes_ = false;
   std::unique_ptr<Writer> preflights_;  // null until the next one after a change of the schema
