@@ -1,5 +1,6 @@
 """Vectors, percentiles and generate_series where they meet the server's other features."""
 
+import contextlib
 import re
 
 import pytest
@@ -50,13 +51,29 @@ def test_plain_sqlite_reads_a_backup_and_writes_without_the_index(node, home):
 def test_function_of_an_extension_wins(start_node, make_node, home):
     (home / "impostor.c").write_text(IMPOSTOR)
     node = start_node("-extensions-path", str(compile_library(home / "impostor.c", home / "impostor.so")))
-    node.client.must("CREATE TABLE t(a, b AS (median(a)))", "INSERT INTO t VALUES(1)")
+    node.client.must("CREATE TABLE t(a, b AS (median(a)))", "CREATE INDEX i ON t(median(a))",
+                     "INSERT INTO t VALUES(1)")
     node.restart()
     assert node.client.rows("SELECT b, median(1), percentile(a, 50) FROM t") == [[7, 7, 1]]
     assert node.stop() == 0
     without = make_node(directory=home / "node1")
-    without.fail_to_start()
-    assert "needs the extension" in without.whole_log()
+    without.start()
+    assert without.client.rows("SELECT a FROM t NOT INDEXED") == [[1]]
+    assert "unknown function: median()" in without.client.execute(["INSERT INTO t VALUES(2)"]).text
+    assert without.client.value("SELECT median(a) FROM t") == 1
+    without.client.must("DROP TABLE t")
+
+
+@pytest.mark.parametrize("call", ["libsql_vector_idx(v)", "vector_extract(v)"])
+def test_index_that_another_function_of_the_same_name_has_filled_loads(node, home, call):
+    with contextlib.closing(sqlite3.connect(home / "other.db")) as other:
+        other.create_function(call.split("(")[0], 1, lambda value: value, deterministic=True)
+        other.executescript(f"CREATE TABLE t(v F32_BLOB(1)); CREATE INDEX i ON t({call});"
+                            "INSERT INTO t VALUES(x'0000803f'), (x'00000040')")
+    assert node.client.send("POST", "/db/load", (home / "other.db").read_bytes()).status == 200
+    node.client.must("DELETE FROM t WHERE rowid = 1")
+    assert node.client.value("SELECT count(*) FROM t") == 1
+    assert node.client.value("PRAGMA integrity_check") == "ok"
 
 
 @pytest.mark.parametrize("work", [

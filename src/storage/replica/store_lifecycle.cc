@@ -143,12 +143,6 @@ Status Store::open_writer(const snapshot::SnapshotRecord& record) {
       {paths_.main(), options_.connection, options_.slow_log, capture_ ? &*capture_ : nullptr},
       record.state.session);
   if (!writer.ok()) return writer.error().with_context("failed to create on-disk database");
-  // A new writer has the added functions. If the schema conflicts with them, the node must not
-  // start at any level, or all members would fail at the entry that raises it.
-  if (const std::string why = (*writer)->connection().refresh_schema().text;
-      why.find("misuse of aggregate") != std::string::npos) {
-    return invalid("the database needs the extension that defines this function: " + why);
-  }
   writer_ = std::move(*writer);
   opening_took_ = clock_.now() - began;
   writer_settings_ = sqlite::read_figures(writer_->connection()).settings;

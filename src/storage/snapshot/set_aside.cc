@@ -93,7 +93,12 @@ std::string SetAside::reserve(command::Replacement& replacement) {
 Status SetAside::prepare(const std::string& path, command::Replacement& replacement,
                          sqlite::CheckDepth depth) {
   RETURN_IF_ERROR(sqlite::convert_vector_indexes(files_, path, base_vfs_, extensions_));
-  RETURN_IF_ERROR(sqlite::check_file(files_, path, depth, base_vfs_, extensions_));
+  Status checked = sqlite::check_file(files_, path, depth, base_vfs_, extensions_);
+  if (checked.code() == Code::kInvalid &&
+      sqlite::rebuild_indexes_of_added_functions(files_, path, base_vfs_, extensions_)) {
+    checked = sqlite::check_file(files_, path, depth, base_vfs_, extensions_);
+  }
+  RETURN_IF_ERROR(checked);
   Result<std::unique_ptr<File>> file = files_.open(path, FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();
   // Set WAL mode, so that the first connection does not have to write to the file.

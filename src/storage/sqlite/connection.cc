@@ -160,15 +160,7 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
   bell_.database = database_;
   // Before the schema is read, if possible: afterwards, SQLite must read it again.
   if (Error error = offer_added_functions(extensions.empty()); !error.ok()) return error;
-  if (Error error = execute(pragmas); !error.ok()) {
-    if (!added_functions_.are_added() || !error.text.starts_with("malformed database schema")) {
-      return error;
-    }
-    // It may use an extension's function of the same name, which a checkpoint does not need.
-    error = offer_added_functions(false);
-    if (error.ok()) error = execute(pragmas);
-    if (!error.ok()) return error;
-  }
+  if (Error error = execute(pragmas); !error.ok()) return error;
   // Before the extensions, because one of them may have real ones.
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
   // Before the server's own functions, so that no extension can replace these.

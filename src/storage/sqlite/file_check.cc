@@ -206,7 +206,7 @@ Status check_beside_unknown_indexes(sqlite3* database, const std::string& path,
 }
 
 Result<Database> open_untrusted(const std::string& path, bool is_written, const char* base_vfs,
-                                const Extensions& extensions) {
+                                const Extensions& extensions, bool adds_functions = true) {
   sqlite3* opened = nullptr;
   const int mode = is_written ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY | SQLITE_OPEN_URI;
   int code = sqlite3_open_v2((is_written ? path : immutable_uri(path)).c_str(), &opened,
@@ -227,7 +227,7 @@ Result<Database> open_untrusted(const std::string& path, bool is_written, const 
   if (const Error error = load_extensions(opened, extensions); !error.ok()) {
     return status_of(error, "check " + path);
   }
-  code = AddedFunctions().add(opened);
+  if (adds_functions) code = AddedFunctions().add(opened);
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
   // CHECK constraints are not checked: SQLite can read values that violate them.
@@ -256,31 +256,41 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
                                          : checked;
 }
 
-// Nullopt unless the file has libSQL's list of vector indexes. Each lies in "<name>_shadow".
-std::optional<std::string> conversion_steps(const std::string& path, const char* base_vfs,
-                                            const Extensions& extensions) {
-  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
-  if (!database.ok()) return std::nullopt;
+struct IndexRepair {
+  std::string name;
+  std::string sql;  // builds the index again, or drops it
+};
+
+// For the indexes among `rows`, a join with sqlite_schema. Nullopt if the file lacks a table of it.
+std::optional<std::vector<IndexRepair>> repairs_of(sqlite3* database, const std::string& rows) {
   sqlite3_stmt* row = nullptr;
-  sqlite3_prepare_v2(database->get(),
-                     "SELECT s.name, sql FROM libsql_vector_meta_shadow JOIN sqlite_schema s "
-                     "USING (name) WHERE type = 'index'",
-                     -1, &row, nullptr);
+  const std::string select = "SELECT name, sql FROM " + rows + " WHERE type = 'index'";
+  sqlite3_prepare_v2(database, select.c_str(), -1, &row, nullptr);
   const Prepared statement(row, &sqlite3_finalize);
   if (row == nullptr) return std::nullopt;
   const auto text = [row](int column) -> std::string {
     const auto* value = reinterpret_cast<const char*>(sqlite3_column_text(row, column));
     return value != nullptr ? value : "";
   };
-  std::string steps;
+  std::vector<IndexRepair> repairs;
   while (sqlite3_step(row) == SQLITE_ROW) {
     // One that this server cannot create would keep a dump from being restored.
     const Result<std::optional<VectorIndex>> index = VectorIndex::parse(text(1));
-    const bool works = index.ok() && (!*index || column_of(database->get(), **index).ok());
-    steps += fmt::format("{} {}; DROP TABLE IF EXISTS {};", works ? "REINDEX" : "DROP INDEX",
-                         sql::quoted_name(text(0)), sql::quoted_name(text(0) + "_shadow"));
+    const bool works = index.ok() && (!*index || column_of(database, **index).ok());
+    repairs.push_back({text(0), (works ? "REINDEX " : "DROP INDEX ") + sql::quoted_name(text(0))});
   }
-  return steps;
+  return repairs;
+}
+
+Status change_file(const std::string& path, const std::string& steps, const char* base_vfs,
+                   const Extensions& extensions) {
+  const Result<Database> database = open_untrusted(path, true, base_vfs, extensions);
+  if (!database.ok()) return database.error();
+  // The caller syncs the file, or deletes it after an error.
+  const std::string script =
+      "PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF; BEGIN;" + steps + "COMMIT";
+  const int code = sqlite3_exec(database->get(), script.c_str(), nullptr, nullptr, nullptr);
+  return code == SQLITE_OK ? Status() : status_of_check(database->get(), code, path);
 }
 
 }  // namespace
@@ -288,15 +298,31 @@ std::optional<std::string> conversion_steps(const std::string& path, const char*
 Status convert_vector_indexes(FileSystem& files, const std::string& path, const char* base_vfs,
                               const Extensions& extensions) {
   if (!check_header(files, path, false).ok()) return {};
-  const std::optional<std::string> steps = conversion_steps(path, base_vfs, extensions);
-  if (!steps) return {};
-  const Result<Database> database = open_untrusted(path, true, base_vfs, extensions);
-  if (!database.ok()) return database.error();
-  // The caller syncs the file, or deletes it after an error.
-  const std::string script = "PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF; BEGIN;" + *steps +
-                             "DROP TABLE libsql_vector_meta_shadow; COMMIT";
-  const int code = sqlite3_exec(database->get(), script.c_str(), nullptr, nullptr, nullptr);
-  return code == SQLITE_OK ? Status() : status_of_check(database->get(), code, path);
+  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+  if (!database.ok()) return {};
+  const auto repairs =
+      repairs_of(database->get(), "libsql_vector_meta_shadow JOIN sqlite_schema USING (name)");
+  if (!repairs) return {};
+  std::string steps;
+  for (const IndexRepair& each : *repairs)
+    steps += each.sql + "; DROP TABLE IF EXISTS " + sql::quoted_name(each.name + "_shadow") + ";";
+  return change_file(path, steps + "DROP TABLE libsql_vector_meta_shadow;", base_vfs, extensions);
+}
+
+bool rebuild_indexes_of_added_functions(FileSystem& files, const std::string& path,
+                                        const char* base_vfs, const Extensions& extensions) {
+  if (!check_header(files, path, false).ok()) return false;
+  const Result<Database> with = open_untrusted(path, false, base_vfs, extensions);
+  const Result<Database> without = open_untrusted(path, false, base_vfs, extensions, false);
+  if (!with.ok() || !without.ok()) return false;
+  const auto repairs = repairs_of(with->get(), "sqlite_schema");
+  if (!repairs) return false;
+  std::string steps;
+  for (const IndexRepair& each : *repairs) {
+    if (can_build_index(with->get(), each.name) && !can_build_index(without->get(), each.name))
+      steps += each.sql + ";";
+  }
+  return !steps.empty() && change_file(path, steps, base_vfs, extensions).ok();
 }
 
 Status check_file(FileSystem& files, const std::string& path, CheckDepth depth,

@@ -43,4 +43,10 @@ Status check_file(FileSystem& files, const std::string& path,
 Status convert_vector_indexes(FileSystem& files, const std::string& path, const char* base_vfs,
                               const Extensions& extensions);
 
+// For a file that has failed its check. Its indexes may have been filled by other functions with
+// the names of AddedFunctions. Builds these again, and drops a vector index that cannot work here.
+// Returns whether the file deserves another check.
+bool rebuild_indexes_of_added_functions(FileSystem& files, const std::string& path,
+                                        const char* base_vfs, const Extensions& extensions);
+
 }  // namespace rqlite::sqlite
