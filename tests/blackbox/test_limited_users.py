@@ -287,6 +287,17 @@ def test_each_user_has_its_own_idempotency_keys(start_limited):
         node.restart()
 
 
+def test_reader_gets_the_responses_of_a_user_who_may_write(start_limited):
+    node = start_limited()
+    for body in (["BEGIN IMMEDIATE; SELECT 1; COMMIT"], ["BEGIN IMMEDIATE", "SELECT 1", "COMMIT"],
+                 ["BEGIN IMMEDIATE; SELECT json('x'); COMMIT"], ["SELECT x", "SELECT 1"]):
+        for route in ("/db/execute", "/db/request", "/db/script", "/db/script?atomic"):
+            assert ask(node, "POST", route, basic("reader", "pw"), body).json == \
+                ask(node, "POST", route, ROOT_LOGIN, body).json, (route, body)
+    reply = ask(node, "POST", "/db/script", basic("reader", "pw"), ["PRAGMA foreign_keys=ON"])
+    assert reply.json["session"] == "-- session 0 0 on"
+
+
 def test_reader_does_not_hold_the_write_lock(start_limited):
     node = start_limited("-transaction-idle", "1h", "-transaction-timeout", "1h")
     begun = [(login, ask(node, "POST", "/db/transaction?immediate", login).json["transaction"])

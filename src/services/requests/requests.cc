@@ -57,6 +57,7 @@ class QueryResult final : public execution::QuerySink {
     result.codes = codes;
     result.rows = std::make_unique<command::Rows>();
   }
+  void set_session(const std::string& session) override { result_.session = session; }
   [[nodiscard]] std::size_t kept_bytes() const override { return bytes_; }
   bool is_wanted() override { return !is_wanted_ || is_wanted_(); }
   void finished(const Status& status, raft::Index index) override {

@@ -35,8 +35,8 @@ struct Query {
   std::chrono::nanoseconds linearizable_timeout{std::chrono::seconds(10)};
   // The time limit for all statements together; zero or negative: none.
   std::chrono::nanoseconds timeout{0};
-  // Its user may only read, and has sent it as a write. As there, an error ends a transaction, and
-  // BEGIN IMMEDIATE succeeds.
+  // Its user may only read, and has sent it as a write. As there, an error ends a transaction,
+  // BEGIN IMMEDIATE succeeds, all statements of a text run, and a script returns its session.
   bool replaces_write = false;
 };
 
@@ -56,6 +56,8 @@ class QuerySink {
   virtual void done(double seconds) = 0;
   // The statement failed: discard its rows. columns() may not have been called.
   virtual void failed(std::string error, sqlite::ErrorCodes codes) = 0;
+  // The session after a script that replaces a write, as text (command/session.h).
+  virtual void set_session([[maybe_unused]] const std::string& session) {}
   // Called on the client's thread: the read continues on another one, and may take long.
   virtual void leave() {}
   // The bytes that it keeps of the results until finished().

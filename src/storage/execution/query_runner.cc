@@ -55,6 +55,13 @@ class SessionScope {
   SessionScope(const SessionScope&) = delete;
   SessionScope& operator=(const SessionScope&) = delete;
 
+  // The only setting that a user who may only read can change is that of foreign keys.
+  [[nodiscard]] command::Session after(command::Session session) const {
+    if (session.foreign_keys || connection_.foreign_keys() != foreign_keys_)
+      session.foreign_keys = connection_.foreign_keys();
+    return session;
+  }
+
  private:
   sqlite::Connection& connection_;
   const bool foreign_keys_ = connection_.foreign_keys();
@@ -221,7 +228,8 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
       if (flags.native) error.codes = sqlite::kReadOnlyError;
     }
     if (error.fault == Fault::kInterrupt) error = {error.fault, kTimedOut};
-    begins_last = !was_open && !connection_.is_autocommit();
+    begins_last = !was_open && !connection_.is_autocommit() &&
+                  (!replaces_write_ || sql::shape_of(reader.sql()).single);
     const Nanos all = clock_.now() - start;
     SlowestStatements::of_process().note("read", reader.sql(), all, start + all);
     if (slow_log_.is_slow(all)) slow_log_.add("read", reader.sql(), reader.parameters(), all);
@@ -243,6 +251,8 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
   if (timed_out_ && reader.flags().transaction && !query.replaces_write) {
     return {Code::kDeadline, "sql: transaction has already been committed or rolled back"};
   }
+  if (replaces_write_ && flags.script && session)
+    sink.set_session(command::to_text(session->after(reader.session())));
   return reader.ok() ? Status() : Status(Code::kInvalid, "the request is malformed");
 }
 
@@ -276,7 +286,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       return {};
     }
     error = bind_for_query(cached->statement, parameters, used, flags);
-    if (error.ok()) error = run_last(cached->statement, cached->shape.first, flags, sink);
+    if (error.ok()) error = run_statement(cached->statement, cached->shape.first, flags, sink);
     cached->statement.reset();
     cached->statement.clear_bindings();
     if (must_be_short_) {
@@ -285,6 +295,11 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
     }
     return error;
   }
+  // A query runs only the last statement of a text, as in rqlite.
+  const bool runs_all =
+      replaces_write_ &&
+      (!flags.unified || kind_of_first(connection_, nullptr, sql, error) != StatementKind::kRead);
+  error = {};  // the schema may be out of date
   std::string_view rest = sql;
   while (true) {
     const std::string_view before = rest;
@@ -304,8 +319,9 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       continue;
     }
     error = bind_for_query(statement, parameters, used, flags);
-    if (!error.ok()) return error;
-    if (last) return run_last(statement, keyword, flags, sink);
+    if (error.ok() && (last || runs_all))
+      error = run_statement(statement, keyword, flags, sink, last);
+    if (last || !error.ok()) return error;
   }
 }
 
@@ -314,8 +330,8 @@ bool QueryRunner::is_too_large(std::span<const sqlite::ValueView> row) {
   return bytes_ > *bytes_max_;
 }
 
-Error QueryRunner::run_last(Statement& statement, sql::Keyword keyword, command::RequestFlags flags,
-                            QuerySink& sink) {
+Error QueryRunner::run_statement(Statement& statement, sql::Keyword keyword,
+                                 command::RequestFlags flags, QuerySink& sink, bool is_last) {
   // A read-only connection rejects writes itself, and more precisely than SQLite's test for
   // statements, which also reports harmless ones as writes: a DROP TABLE IF EXISTS without a table,
   // or the EXPLAIN of an INSERT. Only VACUUM INTO would create a file.
@@ -328,11 +344,13 @@ Error QueryRunner::run_last(Statement& statement, sql::Keyword keyword, command:
   Error error;
   if (replaces_write_ && keyword == sql::Keyword::kBegin) {
     error = connection_.execute_prepared("BEGIN");
-    if (error.ok()) sink.columns({}, {});
+    if (error.ok() && is_last) sink.columns({}, {});
     return error;
   }
   Statement::Step step = statement.step(error);
-  if (step == Statement::Step::kError) return error;
+  const bool drops_rows = !is_last || (replaces_write_ && !flags.unified);
+  while (drops_rows && step == Statement::Step::kRow) step = statement.step(error);
+  if (step == Statement::Step::kError || !is_last) return error;
   std::vector<std::string> names;
   std::vector<std::string> types;
   describe_columns(statement, step == Statement::Step::kRow, flags, names, types);

@@ -64,8 +64,9 @@ class QueryRunner {
   bool reserve(std::size_t bytes);
   // Adds the row to the result of a read that must be small.
   bool is_too_large(std::span<const sqlite::ValueView> row);
-  sqlite::Error run_last(sqlite::Statement& statement, sql::Keyword keyword,
-                         command::RequestFlags flags, QuerySink& sink);
+  // Only the last statement of a text has a result.
+  sqlite::Error run_statement(sqlite::Statement& statement, sql::Keyword keyword,
+                              command::RequestFlags flags, QuerySink& sink, bool is_last = true);
 
   sqlite::Connection& connection_;
   sqlite::StatementCache& cache_;

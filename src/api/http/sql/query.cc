@@ -66,6 +66,7 @@ class QueryReply final : public execution::QuerySink {
     json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
     send_if_huge();
   }
+  void set_session(const std::string& session) override { session_ = session; }
   void leave() override {
     reply_->stop_switch().connect();
     gone_ = net::watch_client(*reply_);
@@ -94,6 +95,7 @@ class QueryReply final : public execution::QuerySink {
   [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
     results::ResultsJson::Envelope envelope = options_.envelope();
     if (options_.raft_index) envelope.raft_index = index.value();
+    envelope.session = session_;
     if (reports_changes_) envelope.changes.emplace();
     return envelope;
   }
@@ -135,6 +137,7 @@ class QueryReply final : public execution::QuerySink {
   const std::string& served_by_;
   const OnRejected on_rejected_;
   results::ResultsJson json_;
+  std::string session_;
   bool may_block_ = false;
   bool reports_changes_ = false;
   bool is_measured_ = true;
