@@ -48,7 +48,8 @@ class CursorSink final : public execution::QuerySink {
   }
   void leave() override { client_.reply->stop_switch().connect(); }
   bool is_wanted() override {
-    return !*client_.is_gone && !client_.reply->stop_switch().is_on() && clock_.now() < deadline_;
+    return !client_.gone.stop_requested() && !client_.reply->stop_switch().is_on() &&
+           clock_.now() < deadline_;
   }
   bool post(UniqueFunction<void()> work) override {
     client_.reply->post(std::move(work));

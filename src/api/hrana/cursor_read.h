@@ -1,8 +1,8 @@
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -27,7 +27,7 @@ struct CursorRead {
 
 struct CursorClient {
   std::shared_ptr<net::Reply> reply;
-  std::shared_ptr<const std::atomic<bool>> is_gone;
+  std::stop_token gone;
   // If set, it gets a failure in place of the client, because another node may still answer.
   std::function<void(const Status&)> on_rejected = nullptr;
 };

@@ -14,6 +14,7 @@
 #include "api/hrana/result_json.h"
 #include "common/sql/control.h"
 #include "common/sql/nesting.h"
+#include "common/sql/outline.h"
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
@@ -173,6 +174,29 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     });
   }
 
+  // Reads end with their client only after the last write. In BEGIN, INSERT, SELECT, COMMIT, a
+  // failed SELECT could otherwise prevent the commit. Call this before each step or script.
+  void find_next_write() {
+    if (std::pair(current_, result().steps.size()) < next_write_) return;
+    const auto writes = [this](const Text& text) {
+      const SqlOrError sql = text_of(text);
+      const auto* script = std::get_if<std::string_view>(&sql);
+      return script == nullptr || !sql::only_selects(*script) ||
+             (!stream_.is_autocommit() && sql::begins_or_ends_transaction(*script));
+    };
+    next_write_ = {current_, result().steps.size() + 1};
+    for (auto& [at, step] = next_write_; at < requests_.size(); at++, step = 0) {
+      const Request& each = requests_[at];
+      for (; step < each.steps.size(); step++) {
+        if (writes(each.steps[step].statement.text)) return;
+      }
+      const bool has_sql =
+          each.type == Request::Type::kSequence || each.type == Request::Type::kStoreSql;
+      if (has_sql && each.steps.empty() && writes(each.text)) return;
+    }
+    database_->end_reads_with_client();
+  }
+
   // Returns whether go_on() will be called later; likewise the other begin_…().
   bool begin_request() {
     result_.results.push_back({request().type});
@@ -234,6 +258,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
     std::vector<Stream::Statement> statements;
     sql::StatementReader reader(script);
     while (const auto next = reader.next()) statements.push_back({next->text});
+    find_next_write();
     const bool is_autocommit = stream_.is_autocommit();
     if (is_autocommit && stream_.execute_script(statements, on_result())) return true;
     if (loses_session(statements, !is_autocommit)) {
@@ -268,6 +293,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
         results.push_back({.has_run = true});
         continue;
       }
+      find_next_write();
       if (!begin_atomic_steps(sql::control_of(statement))) {
         stream_.execute({statement, step.statement.arguments}, on_result());
       }
@@ -433,7 +459,8 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   std::vector<Request> requests_;
   const UniqueFunction<void(Outcome)> then_;
 
-  std::size_t current_ = 0;  // of the requests
+  std::size_t current_ = 0;                         // of the requests
+  std::pair<std::size_t, std::size_t> next_write_;  // its request and step
   Outcome result_;
   std::vector<Stream::Statement> atomic_;  // between BEGIN and COMMIT, while they run
   std::size_t rows_bytes_ = 0;

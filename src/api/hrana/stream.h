@@ -30,6 +30,8 @@ class Database {
   virtual void run(Bytes request, execution::Level level, bool reads_only,
                    requests::Requests::Then then) = 0;
   virtual void call(transactions::Call call, transactions::Then then) = 0;
+  // From now on, a read fails if the client disconnects.
+  virtual void end_reads_with_client() {}
   // Whether run() accepts a request of this size. Its steps may name stored texts, so it may be far
   // larger than the body.
   [[nodiscard]] virtual Status check_size(std::size_t bytes, bool reads_only) const = 0;

@@ -69,6 +69,7 @@ class Forwarder {
     RetryPolicy::Terms retry;
     // Even a leader repeats the request until it has an outcome. That takes the proxy's lock.
     bool repeats_here = false;
+    std::stop_token cancel = {};  // for LeaderProxy::forward()
   };
   template <typename Request, typename Outcome>
   void run(const LeaderRoute<Request, Outcome>& route, Request request, const Terms& terms,
@@ -150,9 +151,10 @@ class Forwarder::Typed final : public ClientRequest {
 template <typename Request, typename Outcome>
 void Forwarder::run(const LeaderRoute<Request, Outcome>& route, Request request, const Terms& terms,
                     typename LeaderRoute<Request, Outcome>::Then then) {
-  const auto forward = [this, &route, retry = terms.retry](Request same, auto to) {
-    proxy_.forward(RequestKind::kRequest, retry,
-                   std::make_unique<Typed<Request, Outcome>>(*this, route, std::move(same), to));
+  const auto forward = [this, &route, terms](Request same, auto to) {
+    proxy_.forward(RequestKind::kRequest, terms.retry,
+                   std::make_unique<Typed<Request, Outcome>>(*this, route, std::move(same), to),
+                   terms.cancel);
   };
   if (terms.repeats_here ? proxy_.expects_leader() : forwards(terms.retry.repeat)) {
     return forward(std::move(request), std::move(then));

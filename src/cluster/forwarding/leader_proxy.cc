@@ -115,6 +115,11 @@ class LeaderProxy::InFlight final : public RelayedRequest,
     }
     give_up();
   }
+  void cancel_on(const std::stop_token& token) {
+    on_cancel_.emplace(token, [weak = weak_from_this()] {
+      if (const auto alive = weak.lock()) alive->cancel();
+    });
+  }
 
  private:
   [[nodiscard]] bool needs_permit(const std::optional<Leader>& leader) const
@@ -182,6 +187,7 @@ class LeaderProxy::InFlight final : public RelayedRequest,
   const Repeat repeat_;
   const std::unique_ptr<ClientRequest> client_;
   std::optional<command::Origin> origin_;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 
   RetryPolicy policy_ GUARDED_BY(proxy_.mutex_);
   bool is_cancelled_ GUARDED_BY(proxy_.mutex_) = false;
@@ -201,8 +207,8 @@ LeaderProxy::LeaderProxy(Dependencies& dependencies, Scheduler& scheduler,
       lanes_{PermitQueue<std::shared_ptr<InFlight>>(options.at_once),
              PermitQueue<std::shared_ptr<InFlight>>(options.at_once)} {}
 
-LeaderProxy::Cancel LeaderProxy::forward(RequestKind kind, const RetryPolicy::Terms& terms,
-                                         std::unique_ptr<ClientRequest> request) {
+void LeaderProxy::forward(RequestKind kind, const RetryPolicy::Terms& terms,
+                          std::unique_ptr<ClientRequest> request, const std::stop_token& cancel) {
   std::uint64_t id = 0;
   {
     MutexLock lock(mutex_);
@@ -213,10 +219,8 @@ LeaderProxy::Cancel LeaderProxy::forward(RequestKind kind, const RetryPolicy::Te
     MutexLock lock(mutex_);
     in_flight_.emplace(id, made.get());
   }
+  if (cancel.stop_possible()) made->cancel_on(cancel);
   made->begin();
-  return [weak = std::weak_ptr(made)] {
-    if (const auto alive = weak.lock()) alive->cancel();
-  };
 }
 
 // Permits.

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <vector>
 
 #include "cluster/forwarding/client_request.h"
@@ -52,11 +53,10 @@ class LeaderProxy {
   LeaderProxy(Dependencies& dependencies, Scheduler& scheduler, dedup::OriginNumbers& numbers,
               Counters& counters, const Clock& clock, const Options& options);
 
-  // Ends a request early, by closing its connection to the leader. Any thread may call it.
-  using Cancel = std::function<void()>;
-  // `kind` is only counted.
-  Cancel forward(RequestKind kind, const RetryPolicy::Terms& terms,
-                 std::unique_ptr<ClientRequest> request) EXCLUDES(mutex_);
+  // `kind` is only counted. `cancel` ends the request, by closing its connection to the leader.
+  void forward(RequestKind kind, const RetryPolicy::Terms& terms,
+               std::unique_ptr<ClientRequest> request, const std::stop_token& cancel = {})
+      EXCLUDES(mutex_);
 
   // Whether there is a leader, or was one recently, so that waiting for the next makes sense.
   // Otherwise the caller should report an error at once.

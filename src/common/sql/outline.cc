@@ -4,7 +4,9 @@
 #include <set>
 
 #include "common/base/text.h"
+#include "common/sql/control.h"
 #include "common/sql/scanner.h"
+#include "common/sql/statements.h"
 
 namespace rqlite::sql {
 namespace {
@@ -35,6 +37,15 @@ Verb verb_of(std::string_view statement) {
   if (is("insert") || is("replace")) return Verb::kInsert;
   if (is("update")) return Verb::kUpdate;
   return is("delete") ? Verb::kDelete : Verb::kOther;
+}
+
+bool only_selects(std::string_view sql) {
+  StatementReader reader(sql);
+  while (const auto next = reader.next()) {
+    if (verb_of(next->text) != Verb::kSelect && !begins_or_ends_transaction(next->text))
+      return false;
+  }
+  return true;
 }
 
 ParameterNumbers parameters_of(std::string_view statement) {

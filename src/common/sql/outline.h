@@ -17,6 +17,8 @@ enum class Verb {
   kDelete,
 };
 Verb verb_of(std::string_view statement);
+// Whether each statement is a SELECT, or begins or ends a transaction.
+bool only_selects(std::string_view sql);
 
 // The numbers that SQLite gives to the parameters, from 1.
 struct ParameterNumbers {

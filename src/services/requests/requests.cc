@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "cluster/peer/peer_protocol.h"
+#include "common/net/watch_client.h"
 #include "services/requests/run_here.h"
+#include "services/requests/statements.h"
 #include "storage/command/request.h"
 #include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
@@ -159,9 +161,10 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
     if (Status status = has_level(self_, level); !status.ok()) return then(status);
   }
   Call call{std::move(request), terms};
-  const forwarding::Forwarder::Terms way{
-      {.repeat = forwarding::Repeat::kWrite, .timeout = terms.timeout},
-      /*repeats_here=*/flags.replayed};
+  forwarding::Forwarder::Terms way{{.repeat = forwarding::Repeat::kWrite, .timeout = terms.timeout},
+                                   /*repeats_here=*/flags.replayed};
+  if (terms.client_gone.stop_possible() && surely_reads(call.request))
+    way.cancel = terms.client_gone;
   if (terms.post && !flags.replayed && forwarder_.reads_on_follower(terms.level, terms.timeout)) {
     return run_on_follower(std::move(call), way, std::move(then));
   }
@@ -207,8 +210,9 @@ void Requests::run_here(Call call, const std::optional<command::Origin>& origin,
   const command::RequestFlags flags = flags_of(request);
   auto client = std::make_shared<WholeResult>(
       std::move(then),
-      [this, deadline = later(clock_.now(), terms.timeout), is_wanted = terms.is_wanted] {
-        return clock_.now() < deadline && (!is_wanted || is_wanted());
+      [this, deadline = later(clock_.now(), terms.timeout), is_wanted = terms.is_wanted,
+       gone = terms.client_gone] {
+        return clock_.now() < deadline && !gone.stop_requested() && (!is_wanted || is_wanted());
       },
       write_lock_);
   if (flags.replayed) {
@@ -231,9 +235,10 @@ void Requests::answer(net::Request request, const std::shared_ptr<net::Reply>& r
       !command::is_one_request(request.body)) {
     return reply->send(peer::bad_request("the request cannot be read"));
   }
-  const Terms terms{static_cast<execution::Level>(level),
-                    Nanos(parameters.number("nanoseconds", Terms().timeout.count())),
-                    parameters.number("reads_only", 0) != 0};
+  Terms terms{static_cast<execution::Level>(level),
+              Nanos(parameters.number("nanoseconds", Terms().timeout.count())),
+              parameters.number("reads_only", 0) != 0};
+  terms.client_gone = net::watch_client(*reply);
   run_here({std::move(request.body), terms}, origin, [reply](Result<Response> outcome) {
     if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
     peer::BatchResults results{outcome->index, {}};

@@ -34,6 +34,7 @@ class Requests {
     std::function<bool()> is_wanted = nullptr;
     // Runs work on the client's thread. Without it, a follower forwards linearizable reads.
     std::function<void(UniqueFunction<void()>)> post = nullptr;
+    std::stop_token client_gone = {};  // ends a read, here or on the leader
   };
   struct Response {
     raft::Index index;  // of the log entry; 0: there was none

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/result.h"
+#include "common/sql/outline.h"
 #include "common/sql/shape.h"
 #include "storage/sqlite/copy_target.h"
 #include "storage/sqlite/sql_text.h"
@@ -72,6 +73,14 @@ void StatementsWriter::begin_statement(BytesView sql) {
 Statements StatementsWriter::finish() {
   builder_.reset();  // completes the request
   return std::move(written_);
+}
+
+bool surely_reads(BytesView request) {
+  if (request.empty()) return false;
+  for (command::RequestReader reader(command::first_request(request)); reader.next_text();) {
+    if (!sql::only_selects(reader.sql())) return false;
+  }
+  return true;
 }
 
 std::string refusal(const Statements& statements, const std::string& copies,

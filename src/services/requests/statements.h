@@ -59,6 +59,10 @@ class StatementsWriter {
   Bytes to_run_;    // the text to run instead; empty: last_sql_ itself
 };
 
+// Whether the encoded request has statements, and stores nothing whatever the schema is. A node
+// that passes a request on may end only such a one when its client disconnects.
+bool surely_reads(BytesView request);
+
 // Why the statements must not be written, as text for the client; empty if they may. `copies` is
 // the folder for the files of VACUUM INTO. If it is empty, the statement may create a file with the
 // name of a backup outside `data_directory`; if that is empty too, none at all.

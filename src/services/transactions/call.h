@@ -3,12 +3,14 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "services/requests/statements.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
 #include "storage/command/user.h"
@@ -50,6 +52,12 @@ struct Call {
   Nanos timeout{0};      // for these; 0: only that of the transaction
   End end = End::kNone;  // a commit needs all of these to succeed
   std::string key = {};  // the idempotency key of a commit
+  // Ends the statements if only_reads(). Between nodes, a closed connection stands for it.
+  std::stop_token client_gone = {};
+
+  [[nodiscard]] bool only_reads() const {
+    return end == End::kNone && requests::surely_reads(request);
+  }
 };
 
 // Where a transaction stands after a call.

@@ -367,10 +367,15 @@ void Host::run(const Open& transaction, std::unique_ptr<snapshot::View> view) {
     const TimePoint moved = clock_.now();
     Nanos at_most = limits_.running_max - it.running;
     if (it.call.timeout > 0s) at_most = std::min(at_most, it.call.timeout);
+    const std::stop_token gone = it.call.only_reads() ? it.call.client_gone : std::stop_token();
     if (status.ok()) {
-      status =
-          it.branch->run(it.call.request, it.record, *it.rowids, watch_for(it, at_most), it.result);
+      const Branch::Watch watch =
+          watch_for(it, at_most, [&gone] { return !gone.stop_requested(); });
+      status = it.branch->run(it.call.request, it.record, *it.rowids, watch, it.result);
     }
+    // An interrupted read leaves earlier writes as they are, for a client that knows the name.
+    if (gone.stop_requested() && status.code() == Code::kDeadline && !it.call.name.empty())
+      status = {};
     it.idle_since = clock_.now();
     it.running += it.idle_since - moved;
     if (status.ok()) return conclude(transaction);
@@ -420,9 +425,7 @@ Result<DryRunReply> Host::run_dry(const Transaction& place, const DryRunCall& ca
                                   std::unique_ptr<snapshot::View> view) {
   const Nanos at_most =
       call.timeout > 0s ? std::min(limits_.running_max, call.timeout) : limits_.running_max;
-  const Branch::Watch in_time = watch_for(place, at_most);
-  const Branch::Watch watch{[&] { return !call.is_wanted() || in_time.is_over(); },
-                            in_time.at_most};
+  const Branch::Watch watch = watch_for(place, at_most, call.is_wanted);
   Result<DryRunReply> reply =
       branches_.make()->dry_run(std::move(view), call.request, place.record.moment(), watch);
   if (reply.ok()) return reply;
@@ -432,11 +435,14 @@ Result<DryRunReply> Host::run_dry(const Transaction& place, const DryRunCall& ca
   return why.with_context("the dry run was stopped");
 }
 
-Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most) const {
+Branch::Watch Host::watch_for(const Transaction& transaction, Nanos at_most,
+                              std::function<bool()> is_wanted) const {
   const TimePoint now = clock_.now();
   at_most = std::min(at_most, age_max_of(transaction) - (now - transaction.began));
-  const auto is_over = [this, &transaction, deadline = later(now, at_most)] {
-    return is_closed_ || transaction.is_rolled_back || clock_.now() >= deadline;
+  const auto is_over = [this, &transaction, deadline = later(now, at_most),
+                        is_wanted = std::move(is_wanted)] {
+    return is_closed_ || transaction.is_rolled_back || clock_.now() >= deadline ||
+           (is_wanted && !is_wanted());
   };
   return {is_over, at_most};
 }

@@ -135,7 +135,8 @@ class Host {
   // With a view, the transaction moves to it first.
   void run(const Open& transaction, std::unique_ptr<snapshot::View> view);
   // For statements that begin now.
-  [[nodiscard]] Branch::Watch watch_for(const Transaction& transaction, Nanos at_most) const;
+  [[nodiscard]] Branch::Watch watch_for(const Transaction& transaction, Nanos at_most,
+                                        std::function<bool()> is_wanted = nullptr) const;
   // Makes an error say which time limit was `at_most`, if that has caused it.
   [[nodiscard]] Status with_time_limit(Status status, Nanos at_most, Nanos timeout) const;
   Result<DryRunReply> run_dry(const Transaction& place, const DryRunCall& call,

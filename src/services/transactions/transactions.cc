@@ -70,11 +70,12 @@ void Transactions::add_routes(peer::Routes& routes) {
   routes.add("POST", peer::kTransactionPath, std::bind_front(&Transactions::answer, this));
 }
 
-Then Transactions::unless_gone(const Call& call, IsGone is_gone, Then then) {
-  if (!is_gone || !call.name.empty() || !call.begin.needs_write_lock()) return then;
-  return [this, user = call.user, is_gone = std::move(is_gone),
+Then Transactions::unless_gone(const Call& call, std::stop_token gone, Then then) {
+  if (!call.name.empty() || !call.begin.needs_write_lock()) return then;
+  return [this, user = call.user, gone = std::move(gone),
           then = std::move(then)](Result<Reply> reply) {
-    if (!*is_gone || !reply.ok() || reply->state != State::kOpen) return then(std::move(reply));
+    if (!gone.stop_requested() || !reply.ok() || reply->state != State::kOpen)
+      return then(std::move(reply));
     this->call({.name = reply->name, .user = user, .end = Call::End::kRollBack},
                [](const Result<Reply>&) {});
     then(Reply{.why = "the transaction was rolled back: its client has disconnected",
@@ -82,15 +83,16 @@ Then Transactions::unless_gone(const Call& call, IsGone is_gone, Then then) {
   };
 }
 
-void Transactions::call(Call call, Then then, const IsGone& is_gone) {
+void Transactions::call(Call call, Then then, const std::stop_token& gone) {
   if (call.end == Call::End::kNone) InlineCommit::postpone();
   // A user who cannot write must not make writers wait.
   if (call.begin.is_immediate && call.sender.may_only_read()) call.begin.is_immediate = false;
+  const std::stop_token cancel = call.only_reads() ? call.client_gone : std::stop_token();
   if (call.name.empty()) {
     CHECK(call.end == Call::End::kNone);  // it may be repeated
     if (Status status = requests::has_level(node_.self, command::kThirdLevel); !status.ok())
       return then(status);
-    then = unless_gone(call, is_gone, std::move(then));
+    then = unless_gone(call, gone, std::move(then));
     if (call.begin.level == execution::Level::kNone && call.begin.needs_write_lock()) {
       call.begin.level = execution::Level::kWeak;
     }
@@ -98,13 +100,14 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
       return call_here(std::move(call), std::move(then));
     }
     // It can be repeated like a read: the transaction of a copy whose response is lost expires.
-    return node_.forwarder.run(route_, std::move(call),
-                               {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true},
-                               [then = std::move(then)](Result<Reply>&& reply) {
-                                 const Status status = reply.status();
-                                 if (status.code() != Code::kUnknown) return then(std::move(reply));
-                                 then(Status(Code::kUnavailable, status.text()));
-                               });
+    return node_.forwarder.run(
+        route_, std::move(call),
+        {{.repeat = forwarding::Repeat::kRead}, /*repeats_here=*/true, cancel},
+        [then = std::move(then)](Result<Reply>&& reply) {
+          const Status status = reply.status();
+          if (status.code() != Code::kUnknown) return then(std::move(reply));
+          then(Status(Code::kUnavailable, status.text()));
+        });
   }
   const std::optional<raft::RaftId> host = host_in(call.name);
   if (!host || *host == node_.self.raft_id()) return call_here(std::move(call), std::move(then));
@@ -114,13 +117,16 @@ void Transactions::call(Call call, Then then, const IsGone& is_gone) {
   if (entry == nullptr) {
     return then(Reply{.why = "there is no such transaction: its node is not a member"});
   }
-  node_.client.fetch(
+  const auto on_cancel =
+      std::make_shared<std::optional<std::stop_callback<std::function<void()>>>>();
+  const net::CallHandle sent = node_.client.fetch(
       node_.forwarder.addressed(request_for(call), entry->member.raft_address), kReplyBytesMax,
-      [then = std::move(then)](const net::CallResult& result) {
+      [on_cancel, then = std::move(then)](const net::CallResult& result) {
         Result<Reply> reply = reply_in(result);
         if (result.response.ok() || result.sent) return then(std::move(reply));
         then(Reply{.why = "the transaction's node cannot be reached: " + reply.error().text()});
       });
+  on_cancel->emplace(cancel, [sent] { sent.give_up(); });
 }
 
 void Transactions::answer(const net::Request& request, std::shared_ptr<net::Reply> reply) {
@@ -132,9 +138,8 @@ void Transactions::answer(const net::Request& request, std::shared_ptr<net::Repl
     if (!command::has_detailed_outcomes(level)) outcome->stored = Stored::kUnknown;
     reply->send(peer::content(encode(*std::move(outcome))));
   };
-  if (call->begin.needs_write_lock()) {
-    then = unless_gone(*call, net::watch_client(*reply), std::move(then));
-  }
+  call->client_gone = net::watch_client(*reply);
+  then = unless_gone(*call, call->client_gone, std::move(then));
   call_here(*std::move(call), std::move(then));
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -38,10 +37,9 @@ class Transactions final : private Host::Dependencies {
   };
   Transactions(const Node& node, const Host::Limits& limits);
 
-  // As Host::call(). kUnknown: the response of the host was lost. If `is_gone` is true by the time
+  // As Host::call(). kUnknown: the response of the host was lost. If `gone` has stopped by the time
   // an immediate transaction has begun, it is rolled back, so that it does not hold up the others.
-  using IsGone = std::shared_ptr<const std::atomic<bool>>;
-  void call(Call call, Then then, const IsGone& is_gone = nullptr);
+  void call(Call call, Then then, const std::stop_token& gone = {});
   // Lets other nodes' call() reach this one.
   void add_routes(peer::Routes& routes);
 
@@ -51,7 +49,7 @@ class Transactions final : private Host::Dependencies {
   void call_here(Call call, Then then);
   void answer(const net::Request& request, std::shared_ptr<net::Reply> reply);
   // Makes `then` roll back what `call` begins for a client that is gone.
-  Then unless_gone(const Call& call, IsGone is_gone, Then then);
+  Then unless_gone(const Call& call, std::stop_token gone, Then then);
 
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;

@@ -54,6 +54,17 @@ TEST_F(PipelineTest, TransactionBeginsWithFirstStatementAndContinuesWithBaton) {
   EXPECT_THAT(database->asked, ElementsAre("begin a", "step b", "commit", "run c"));
 }
 
+TEST_F(PipelineTest, ReadsEndWithTheirClientOnlyIfNoWriteFollows) {
+  const auto protected_steps = [this](const std::vector<std::string>& texts) {
+    database->asked.clear();
+    execute(texts);
+    return database->asked_before_reads_end;
+  };
+  EXPECT_EQ(protected_steps({"SELECT 1", "DELETE FROM t", "SELECT 2"}), 1U);
+  EXPECT_EQ(protected_steps({"BEGIN", "SELECT 1", "COMMIT"}), 0U);
+  EXPECT_EQ(protected_steps({"BEGIN", "DELETE FROM t", "SELECT 1", "COMMIT"}), 2U);
+}
+
 TEST_F(PipelineTest, NoStatementRunsOutsideTransactionThatCannotBegin) {
   database->begins_fail = {Code::kFull, "too many"};
   EXPECT_THAT(execute({"BEGIN", "a", "b", "ROLLBACK", "SAVEPOINT s", "c"}),

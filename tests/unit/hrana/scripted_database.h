@@ -71,6 +71,7 @@ class ScriptedDatabase final : public Database,
   }
   std::uint64_t text_bytes_max(std::uint64_t) const override { return UINT64_MAX; }
   Status check_size(std::size_t, bool) const override { return {}; }
+  void end_reads_with_client() override { asked_before_reads_end = asked.size(); }
   bool stream(CursorRead /*read*/) override { return false; }
   bool has_fourth_level() const override { return is_fourth_level; }
   void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
@@ -78,6 +79,7 @@ class ScriptedDatabase final : public Database,
   std::vector<std::string> asked;      // "run SELECT 1"
   std::vector<command::User> senders;  // of each request and each call
   std::string request_error;           // if set, each request fails as a whole
+  std::size_t asked_before_reads_end = 0;
   bool is_fourth_level = false;
   Status runs_fail;
   Status begins_fail;

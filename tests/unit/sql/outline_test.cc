@@ -16,6 +16,13 @@ TEST(OutlineTest, VerbFollowsCommonTableExpressions) {
   EXPECT_EQ(verb_of("WITH a AS ("), Verb::kOther);
 }
 
+TEST(OutlineTest, OnlySelectsLooksAtEveryStatement) {
+  EXPECT_TRUE(only_selects("BEGIN; WITH a AS (SELECT 1) SELECT ';DELETE'; VALUES(1); COMMIT"));
+  EXPECT_FALSE(only_selects("SELECT 1; WITH a AS (SELECT 1) DELETE FROM t"));
+  EXPECT_FALSE(only_selects("PRAGMA user_version=1"));
+  EXPECT_FALSE(only_selects("RELEASE a"));
+}
+
 TEST(OutlineTest, ParametersAreNumberedAsBySqlite) {
   EXPECT_EQ(parameters_of("SELECT '?', \"?\" -- ?"), ParameterNumbers());
   EXPECT_EQ(parameters_of("SELECT ?, :a, :a, @a"), (ParameterNumbers{3, 1}));

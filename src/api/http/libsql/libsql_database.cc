@@ -28,12 +28,14 @@ std::function<void(Result<Outcome>)> ClusterDatabase::noting_size(
 void ClusterDatabase::run(Bytes request, execution::Level level, bool reads_only,
                           requests::Requests::Then then) {
   if (Status fits = check_size(request.size(), reads_only); !fits.ok()) return then(fits);
-  auto is_wanted = [reply = reply_, is_gone = is_gone_] {
+  auto is_wanted = [reply = reply_] {
     reply->stop_switch().connect();
-    return !*is_gone && !reply->stop_switch().is_on();
+    return !reply->stop_switch().is_on();
   };
-  requests::Requests::Terms terms{
-      .level = level, .reads_only = reads_only, .is_wanted = std::move(is_wanted)};
+  requests::Requests::Terms terms{.level = level,
+                                  .reads_only = reads_only,
+                                  .is_wanted = std::move(is_wanted),
+                                  .client_gone = ends_reads_};
   if (level == execution::Level::kLinearizable) {
     terms.post = [reply = reply_](UniqueFunction<void()> work) { reply->post(std::move(work)); };
   }
@@ -41,7 +43,8 @@ void ClusterDatabase::run(Bytes request, execution::Level level, bool reads_only
 }
 
 void ClusterDatabase::call(transactions::Call call, transactions::Then then) {
-  node_.transactions().call(std::move(call), noting_size(std::move(then)), is_gone_);
+  call.client_gone = ends_reads_;
+  node_.transactions().call(std::move(call), noting_size(std::move(then)), gone_);
 }
 
 Status ClusterDatabase::check_size(std::size_t bytes, bool reads_only) const {
@@ -70,20 +73,21 @@ void ClusterDatabase::let_stream(const net::Request& request, execution::Level l
 bool ClusterDatabase::stream(hrana::CursorRead read) {
   if (!stream_level_) return false;
   const auto cursor = std::make_shared<const hrana::CursorRead>(std::move(read));
-  const auto run = [cursor, level = *stream_level_, is_gone = is_gone_](
+  const auto run = [cursor, level = *stream_level_, gone = gone_](
                        LocalNode& node, const net::Request&, std::shared_ptr<net::Reply> reply,
                        Attempt attempt) {
     node.database().query(
         {.request = cursor->request, .level = attempt.is_current ? execution::Level::kNone : level},
-        hrana::make_cursor_sink(
-            *cursor, {std::move(reply), is_gone, std::move(attempt.on_rejected)}, node.clock()));
+        hrana::make_cursor_sink(*cursor, {std::move(reply), gone, std::move(attempt.on_rejected)},
+                                node.clock()));
   };
   if (!to_route_) {
     run(node_, {}, reply_, {.on_rejected = on_rejected_});
     return true;
   }
   const auto proxy_options = [cursor](LocalNode&, const net::Request&) {
-    return ProxyOptions{[cursor](const Status& why) { return cursor->refused(why); }};
+    return ProxyOptions{.on_failure = [cursor](const Status& why) { return cursor->refused(why); },
+                        .ends_with_client = true};
   };
   route_read(std::make_shared<Operation>(Operation{.run = run, .proxy_options = proxy_options}),
              to_route_, *stream_level_);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,9 +25,9 @@ namespace rqlite::http {
 class ClusterDatabase final : public hrana::Database {
  public:
   // `is_large`: even the request takes long to encode.
-  ClusterDatabase(LocalNode& node, std::shared_ptr<net::Reply> reply,
-                  std::shared_ptr<const std::atomic<bool>> is_gone, bool is_large = false)
-      : node_(node), reply_(std::move(reply)), is_gone_(std::move(is_gone)), is_large_(is_large) {}
+  ClusterDatabase(LocalNode& node, std::shared_ptr<net::Reply> reply, std::stop_token gone,
+                  bool is_large = false)
+      : node_(node), reply_(std::move(reply)), gone_(std::move(gone)), is_large_(is_large) {}
 
   // Makes stream() answer `request`, for which it may need the leader.
   void let_stream(const net::Request& request, execution::Level level);
@@ -34,6 +35,7 @@ class ClusterDatabase final : public hrana::Database {
   void run(Bytes request, execution::Level level, bool reads_only,
            requests::Requests::Then then) override;
   void call(transactions::Call call, transactions::Then then) override;
+  void end_reads_with_client() override { ends_reads_ = gone_; }
   [[nodiscard]] Status check_size(std::size_t bytes, bool reads_only) const override;
   [[nodiscard]] std::uint64_t text_bytes_max(std::uint64_t results_bytes) const override;
   bool stream(hrana::CursorRead read) override;
@@ -46,7 +48,8 @@ class ClusterDatabase final : public hrana::Database {
 
   LocalNode& node_;
   const std::shared_ptr<net::Reply> reply_;
-  const std::shared_ptr<const std::atomic<bool>> is_gone_;
+  const std::stop_token gone_;
+  std::stop_token ends_reads_;  // `gone_`, once no write follows
   std::atomic<bool> is_large_;  // the request or a result, so the rest is long work
 
   // Set by let_stream().

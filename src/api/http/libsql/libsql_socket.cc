@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -76,7 +76,7 @@ class SocketServer final : public hrana::SocketSession::Server,
     socket_->receive(next_limit(), [this, self = shared_from_this(),
                                     then = std::move(then)](std::optional<Bytes> text) mutable {
       if (!text) {
-        *is_gone_ = true;
+        gone_.request_stop();
         return then(std::nullopt);
       }
       if (text->size() < net::ServerLimits().large_bytes)
@@ -130,7 +130,7 @@ class SocketServer final : public hrana::SocketSession::Server,
 
   std::shared_ptr<hrana::Database> database() override {
     return std::make_shared<ClusterDatabase>(node_, std::make_shared<MessageReply>(handshake_),
-                                             is_gone_);
+                                             gone_.get_token());
   }
   std::shared_ptr<void> hold_memory(std::size_t bytes) override {
     MemoryBudget* budget = node_.memory().options().budget;
@@ -170,7 +170,7 @@ class SocketServer final : public hrana::SocketSession::Server,
       node_.activity().list_if_running({request, user, reply});
     }
     return Incoming{std::move(*message), bytes,
-                    std::make_shared<ClusterDatabase>(node_, std::move(reply), is_gone_,
+                    std::make_shared<ClusterDatabase>(node_, std::move(reply), gone_.get_token(),
                                                       bytes >= net::ServerLimits().large_bytes)};
   }
 
@@ -190,7 +190,7 @@ class SocketServer final : public hrana::SocketSession::Server,
   const std::shared_ptr<net::WebSocket> socket_;
   const std::shared_ptr<net::Reply> handshake_;
   const std::string authorization_;
-  const std::shared_ptr<std::atomic<bool>> is_gone_ = std::make_shared<std::atomic<bool>>(false);
+  std::stop_source gone_;
   net::Request head_;
   std::shared_ptr<const net::Headers> headers_;  // of `head_`
   bool is_known_ = false;                        // a hello has succeeded

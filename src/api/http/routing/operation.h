@@ -50,6 +50,7 @@ struct Operation {
   // For Policy::kWrite and kByStatements. Returns the encoded statements: empty if there are none,
   // nullopt if this node would refuse them.
   std::optional<Bytes> (*statements)(LocalNode&, net::Request&) = nullptr;
+  bool runs_reads = false;  // if those statements only read, they run as a query
 };
 
 using SharedOperation = std::shared_ptr<const Operation>;

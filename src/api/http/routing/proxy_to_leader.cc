@@ -9,6 +9,8 @@
 #include "cluster/forwarding/relay.h"
 #include "cluster/peer/peer_protocol.h"
 #include "cluster/port/cluster.h"
+#include "common/net/watch_client.h"
+#include "services/requests/statements.h"
 #include "storage/replica/cluster_member.h"
 
 namespace rqlite::http {
@@ -77,15 +79,19 @@ void proxy_to_leader(const SharedOperation& operation, PendingRequest& pending,
                                      OnRejected on_rejected) {
     operation->run(node, same, std::move(reply), {origin, std::move(on_rejected)});
   };
+  const bool ends_with_client =
+      options.ends_with_client ||
+      (operation->runs_reads &&
+       requests::surely_reads(operation->statements(node, request).value_or("")));
   forwarding::HttpRequest::Parts parts{.request = std::move(request),
                                        .body = std::move(options.body),
                                        .reply = pending.reply(),
                                        .run_here = std::move(run_here),
                                        .on_failure = std::move(options.on_failure)};
-  forwarding::LeaderProxy::Cancel cancel = node.cluster()->leader_proxy().forward(
+  node.cluster()->leader_proxy().forward(
       kind, terms,
-      std::make_unique<forwarding::HttpRequest>(node.cluster()->relay(), std::move(parts)));
-  if (options.ends_with_client) pending.reply()->on_gone(std::move(cancel));
+      std::make_unique<forwarding::HttpRequest>(node.cluster()->relay(), std::move(parts)),
+      ends_with_client ? net::watch_client(*pending.reply()) : std::stop_token());
 }
 
 }  // namespace rqlite::http

@@ -58,8 +58,8 @@ void run_on_branch(LocalNode& node, transactions::DryRunCall call, const Request
                    const std::string& served_by, const std::shared_ptr<net::Reply>& reply,
                    OnRejected on_rejected) {
   reply->stop_switch().connect();
-  call.is_wanted = [reply, is_gone = net::watch_client(*reply)] {
-    return !*is_gone && !reply->stop_switch().is_on();
+  call.is_wanted = [reply, gone = net::watch_client(*reply)] {
+    return !gone.stop_requested() && !reply->stop_switch().is_on();
   };
   node.transactions().host().dry_run(
       std::move(call), [&node, reply, options, on_rejected = std::move(on_rejected),
@@ -124,16 +124,10 @@ bool refuses_dry_run(LocalNode& node, net::Request& request, net::Reply& reply) 
   return refusal && refuse_with(*std::move(refusal), reply);
 }
 
-ProxyOptions dry_run_proxy_options(LocalNode& node, const net::Request& request) {
-  ProxyOptions options = read_proxy_options(node, request);
-  options.ends_with_client = true;
-  return options;
-}
-
 }  // namespace
 
 Operation dry_run_operation() {
-  return {.refuses = refuses_dry_run, .run = dry_run_here, .proxy_options = dry_run_proxy_options};
+  return {.refuses = refuses_dry_run, .run = dry_run_here, .proxy_options = read_proxy_options};
 }
 
 }  // namespace rqlite::http

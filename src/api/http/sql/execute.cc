@@ -104,7 +104,7 @@ void execute_as_query(LocalNode& node, execution::Query query, net::Reply& reply
   requests::run_for_reader(
       node.database(), std::move(query),
       requests::whole_result(std::move(then),
-                             [gone = net::watch_client(reply)] { return !*gone; }));
+                             [gone = net::watch_client(reply)] { return !gone.stop_requested(); }));
 }
 
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,

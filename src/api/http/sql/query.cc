@@ -1,9 +1,9 @@
 #include "api/http/sql/query.h"
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -72,7 +72,7 @@ class QueryReply final : public execution::QuerySink {
     gone_ = net::watch_client(*reply_);
   }
   bool is_wanted() override {
-    return !is_cut_ && (!gone_ || !*gone_) && !reply_->stop_switch().is_on();
+    return !is_cut_ && !gone_.stop_requested() && !reply_->stop_switch().is_on();
   }
   bool post(UniqueFunction<void()> work) override {
     reply_->post(std::move(work));
@@ -141,9 +141,9 @@ class QueryReply final : public execution::QuerySink {
   bool may_block_ = false;
   bool reports_changes_ = false;
   bool is_measured_ = true;
-  bool is_cut_ = false;                            // the client needs no more
-  std::shared_ptr<const std::atomic<bool>> gone_;  // of the client; null until leave()
-  std::unique_ptr<net::BodyStream> stream_;        // once the response has begun
+  bool is_cut_ = false;                      // the client needs no more
+  std::stop_token gone_;                     // of the client; empty until leave()
+  std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
 };
 
 // A query with the options of a request, but without its statements. `is_current`: this follower
@@ -183,13 +183,6 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
   node.database().query(*std::move(query), std::make_unique<QueryReply>(
                                                options, std::move(reply), node.served_by(request),
                                                std::move(attempt.on_rejected)));
-}
-
-ProxyOptions query_proxy_options(LocalNode& node, const net::Request& request) {
-  ProxyOptions options = read_proxy_options(node, request);
-  // In MCP, a client cancels a call by disconnecting.
-  options.ends_with_client = is_tool_call(request);
-  return options;
 }
 
 // The client of a request that may read or write.
@@ -312,13 +305,14 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
   return net::Response::text(501, status.text());
 }
 
-Operation query_operation() { return {.run = query_here, .proxy_options = query_proxy_options}; }
+Operation query_operation() { return {.run = query_here, .proxy_options = read_proxy_options}; }
 
 Operation unified_operation() {
   return {.refuses = refuses_unified,
           .run = unified_here,
           .proxy_options = write_proxy_options,
-          .statements = unified_statements};
+          .statements = unified_statements,
+          .runs_reads = true};
 }
 
 namespace {

@@ -64,14 +64,16 @@ std::optional<Bytes> peek_at_statements(LocalNode& node, net::Request& request,
 ProxyOptions read_proxy_options(LocalNode& node, const net::Request& request) {
   const RequestOptions options(request.parameters, node.counters());
   return {.on_failure = [options](const Status& why) { return refused(options, why); },
-          .redirect_type = net::kJsonType};
+          .redirect_type = net::kJsonType,
+          .ends_with_client = true};
 }
 
 ProxyOptions write_proxy_options(LocalNode& node, const net::Request& request) {
   const RequestOptions options(request.parameters, node.counters());
   return {.on_failure =
               [options](const Status& why) { return refused_write(options, as_outcome(why)); },
-          .redirect_type = net::kJsonType};
+          .redirect_type = net::kJsonType,
+          .ends_with_client = node.users().sender_of(request).may_only_read()};
 }
 
 }  // namespace rqlite::http

@@ -165,7 +165,9 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
     if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
   }
   const Call::End wanted = call->end;
-  const auto is_gone = call->begin.is_immediate ? net::watch_client(*reply) : nullptr;
+  // A watched client that only stops sending loses its response, so that of a write is not watched.
+  if (call->begin.is_immediate || call->only_reads()) call->client_gone = net::watch_client(*reply);
+  const std::stop_token gone = call->client_gone;
   node.transactions().call(
       *std::move(call),
       [&node, reply, options, wanted](Result<transactions::Reply> outcome) {
@@ -176,7 +178,7 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
         };
         is_large ? reply->post_long(std::move(respond)) : reply->post(std::move(respond));
       },
-      is_gone);
+      gone);
 }
 
 }  // namespace rqlite::http
