@@ -2710,6 +2710,7 @@ components:
               user: {type: string}
               client: {type: string}
               forwarded: {type: boolean}
+              stop: {type: string, description: "What cancels it on this node: its ID, or the name in `applying`."}
               mcp_tool: {$ref: "#/components/schemas/McpTool"}
               seconds: {type: number}
         slowest:

@@ -2,12 +2,15 @@
 
 from urllib.parse import quote
 
+import pytest
+
+import long_writes
 from guards import basic, user
 from members import TABLE
 from node import eventually
 from pause import STATEMENT, paused
 from queues import in_background
-from streams import ENDLESS, running, stop
+from streams import ENDLESS, Stream, Transaction, atomic, running, stop
 
 
 def test_status_names_tables_and_clients_with_most_writes(node):
@@ -102,3 +105,28 @@ def test_the_slowest_statements_are_listed(node):
     found = {(each["kind"], each["sql"]) for each in slowest}
     assert found >= {("read", counting), ("write", "INSERT INTO t " + counting)}
     assert all(0.01 <= each["seconds"] < 60 and each["ended_seconds_ago"] < 60 for each in slowest)
+
+
+@pytest.mark.slow
+def test_a_write_is_one_slow_run(node):
+    node.client.must(TABLE)
+    slow = f"INSERT INTO t(v) {long_writes.counting(300_000)}"
+    node.client.must(slow, long_writes.LONG)  # its first attempt is undone
+    node.client.must(slow)
+    assert Transaction(node, slow).commit().status == 200
+    Stream(node).result(atomic(slow, long_writes.LONG))
+    runs = {each["sql"]: each["runs"] for each in node.client.send("GET", "/activity").json["slowest"]}
+    assert (runs[slow], runs[long_writes.LONG]) == (4, 2)
+
+
+@pytest.mark.parametrize("path, body", [
+    ("/db/execute", ["DELETE FROM t", long_writes.ENDLESS]),
+    ("/db/script?session", ["", long_writes.ENDLESS + ";"]),
+    ("/v3/pipeline", {"requests": [atomic(long_writes.ENDLESS)]}),
+])
+def test_only_the_request_of_a_long_write_has_its_name(node, path, body):
+    node.client.must(TABLE)
+    long_writes.begin(node, body, path)
+    name = long_writes.await_open(node)
+    long_writes.begin(node, body, path)
+    eventually(lambda: [each.get("stop") for each in running(node, "")] == [name, None])

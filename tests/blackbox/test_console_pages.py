@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import long_writes
 from console import NEEDS_BROWSER, copied, many_tables
 from guards import basic, user
 from members import TABLE
@@ -346,6 +347,15 @@ def test_running_read_shows_plan_and_can_be_stopped(page, shared):
     reader.join()
     assert "was stopped" in replies[0].text
     browser.wait_for(endless, "#slowest")
+
+
+def test_long_write_is_one_row_that_stops_it(page, shared):
+    browser = page(TABLE, tab="activity")
+    reply = long_writes.begin(shared, [long_writes.ENDLESS])
+    browser.wait_for("127.0.0.1, all other writes wait for it", "#running")
+    assert browser.run("return document.querySelectorAll('#running > li').length") == 1
+    browser.click("Stop")
+    assert long_writes.CANCELLED in reply.result().text
 
 
 # Schema.

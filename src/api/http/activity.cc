@@ -62,10 +62,20 @@ class Watched {
   const std::string statement_;
 };
 
-// The statement at the start of a body.
+// The parameter `q`, or the body. If its list begins with a session, only what follows that.
+BytesView statements_of(const net::Request& request) {
+  const BytesView body = request.body;
+  if (body.empty()) return request.parameters.text("q", "");
+  if (!request.parameters.has("session")) return body;
+  std::size_t end = body.find('"') + 1;
+  while (end < body.size() && body[end] != '"') end += body[end] == '\\' ? 2U : 1U;
+  return body.substr(std::min(body.find(',', end), body.size()));
+}
+
+// The first statement in the start of statements_of().
 Bytes first_sql(Bytes start) {
-  std::size_t quote = start.find_first_not_of(" \t\r\n[");
-  const bool is_list = start.find('[') < quote;
+  std::size_t quote = start.find_first_not_of(" \t\r\n[,");
+  const bool is_list = start.find_first_of("[,") < quote;
   if (!is_list && quote != Bytes::npos && start[quote] == '{') {
     // Of libSQL's clients. Its baton, which is a secret, may come first.
     constexpr std::string_view kField = "\"sql\"";
@@ -76,22 +86,16 @@ Bytes first_sql(Bytes start) {
     return start;
   }
   // This string is the first statement. Its parameters, which may be personal data, follow.
-  start += missing_end(start, "");
+  start += R"("")";  // ends a string that is cut off, even after a backslash
   Bytes sql;
   (void)decode_json_string(&start[quote + 1], sql);  // if an escape is invalid, up to there
-  return sql;
+  // A batch of libSQL's clients is known by the statement after its BEGIN.
+  if (is_list || !sql.starts_with("BEGIN")) return sql;
+  const Bytes next = first_sql("{" + start.substr(quote));
+  return next.empty() ? sql : next;
 }
 
 JsonTree seconds(Nanos time) { return std::chrono::duration<double>(time).count(); }
-
-void add_applying(JsonTree& report, const replica::Store::Applying& request) {
-  if (!request) return;
-  JsonTree& tree = report["applying"];
-  tree["request"] = request->name();
-  tree["sql"] = request->sql;
-  tree["seconds"] = seconds(request->time);
-  tree["long"] = request->is_open;
-}
 
 }  // namespace
 
@@ -113,9 +117,7 @@ std::shared_ptr<net::Reply> Activity::watch(const net::Request& request, std::st
 Activity::Head::Head(const net::Request& request, std::string_view user,
                      const std::shared_ptr<net::Reply>& reply)
     : reply_(reply), user_(user), client_(request.client), is_forwarded_(request.is_forwarded) {
-  const BytesView text =
-      request.body.empty() ? request.parameters.text("q", "") : BytesView(request.body);
-  bytes_ = text.copy(start_.data(), start_.size());
+  bytes_ = statements_of(request).copy(start_.data(), start_.size());
   for (const std::string_view name : request.headers->values(mcp::kToolHeader)) {
     tool_ = mcp::find_tool(name);
   }
@@ -137,16 +139,27 @@ void Activity::forget_answered() {
   sweep_at_ = 2 * running_.size() + kSweptAtLeast;
 }
 
-JsonTree Activity::report() {
+JsonTree Activity::report(const replica::Store::Applying& applying) {
   const TimePoint now = clock_.now();
   std::vector<JsonTree> running;
+  std::vector<std::shared_ptr<net::Reply>> replies;  // so that none is destroyed under the lock
+  bool seeks_write = applying && applying->is_open;
   {
     MutexLock lock(mutex_);
     forget_answered();
     for (const Running& each : running_) {
       JsonTree& tree = running.emplace_back();
       tree["id"] = each.id;
-      tree["sql"] = first_sql(each.start);
+      const Bytes sql = first_sql(each.start);
+      tree["sql"] = sql;
+      const auto& reply = replies.emplace_back(each.reply.lock());
+      if (reply && reply->stop_switch().is_connected()) {
+        tree["stop"] = std::to_string(each.id);
+      } else if (seeks_write && sql.find(applying->first_sql) != Bytes::npos) {
+        // An entry does not name its HTTP request, so this takes the oldest one with its text.
+        tree["stop"] = applying->name();
+        seeks_write = false;
+      }
       tree["user"] = each.user;
       tree["client"] = each.client;
       tree["forwarded"] = each.is_forwarded;
@@ -160,12 +173,18 @@ JsonTree Activity::report() {
     tree["sql"] = each.sql;
     tree["kind"] = each.kind;
     tree["seconds"] = seconds(each.took);
-    tree["runs"] = each.runs;
+    tree["runs"] = std::max<std::uint64_t>(each.runs, 1);
     tree["ended_seconds_ago"] = seconds(now - each.last);
   }
   JsonTree tree;
   tree["running"] = JsonTree::array(std::move(running));
   tree["slowest"] = JsonTree::array(std::move(slowest));
+  if (!applying) return tree;
+  JsonTree& write = tree["applying"];
+  write["request"] = applying->name();
+  write["sql"] = applying->sql;
+  write["seconds"] = seconds(applying->time);
+  write["long"] = applying->is_open;
   return tree;
 }
 
@@ -200,8 +219,8 @@ std::vector<TopList::Entry> Activity::writers() {
 void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   Activity& activity = node.activity();
   if (request.method == "GET") {
-    JsonTree report = activity.report();
-    if (replica::Store* store = node.store()) add_applying(report, store->applying());
+    replica::Store* store = node.store();
+    const JsonTree report = activity.report(store != nullptr ? store->applying() : std::nullopt);
     return reply->send(net::Response::json(report.to_json()));
   }
   const std::int64_t id = request.parameters.number("stop", 0);
@@ -238,10 +257,8 @@ void slow_query(LocalNode& node, net::Request request, std::shared_ptr<net::Repl
 }
 
 std::string first_statement(const net::Request& request) {
-  if (request.body.empty()) {
-    return execution::one_line(request.parameters.text("q", ""), kSqlBytesMax);
-  }
-  return execution::one_line(first_sql(Bytes(request.body, 0, 4 * kSqlBytesMax)), kSqlBytesMax);
+  return execution::one_line(first_sql(Bytes(statements_of(request).substr(0, 4 * kSqlBytesMax))),
+                             kSqlBytesMax);
 }
 
 }  // namespace rqlite::http

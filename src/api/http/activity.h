@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "common/base/top_list.h"
 #include "common/json/json_tree.h"
 #include "common/net/message.h"
+#include "storage/execution/running_request.h"
 #include "storage/execution/slow_log.h"
 
 namespace rqlite::http {
@@ -58,7 +60,8 @@ class Activity {
   // Lists the request until it is answered.
   void list_if_running(const Head& head) EXCLUDES(mutex_);
   // The running requests and the slowest statements, as `GET /activity` shows them.
-  [[nodiscard]] json::JsonTree report() EXCLUDES(mutex_);
+  [[nodiscard]] json::JsonTree report(
+      const std::optional<execution::RunningRequest::Report>& applying = {}) EXCLUDES(mutex_);
   // Ends a running read.
   enum class Stop { kDone, kImpossible, kUnknown };
   Stop stop(std::uint64_t id) EXCLUDES(mutex_);

@@ -114,6 +114,7 @@ class StopSwitch {
     State connected = State::kConnected;
     return state_.compare_exchange_strong(connected, State::kOn) || connected == State::kOn;
   }
+  [[nodiscard]] bool is_connected() const { return state_ != State::kUnused; }
   [[nodiscard]] bool is_on() const { return state_ == State::kOn; }
 
  private:

@@ -194,7 +194,8 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   if (error.ok()) error = connection.execute_prepared("BEGIN");
   RETURN_IF_ERROR(memory.status());
   if (!error.ok()) return why_ended(error.fault, error.text);
-  execution::StatementRunner runner = new_runner();
+  execution::SlowestStatements::Attempts uncounted;
+  execution::StatementRunner runner = new_runner(&uncounted);
   execution::TransactionRunner transaction(*writer_, runner, record.moment());
   std::uint64_t number = 0;
   Status status;
@@ -287,11 +288,13 @@ Status Branch::apply(BytesView request, const Watch& watch, MemoryScope& memory,
   return {};
 }
 
-execution::StatementRunner Branch::new_runner() {
+execution::StatementRunner Branch::new_runner(execution::SlowestStatements::Attempts* attempts) {
   return {writer_->connection(),
           writer_->cache(),
           clock_,
-          {.slow_log = options_.slow_log, .branch_rows_bytes_max = options_.rows_bytes_max}};
+          {.slow_log = options_.slow_log,
+           .branch_rows_bytes_max = options_.rows_bytes_max,
+           .attempts = attempts}};
 }
 
 Status Branch::run(BytesView request, Record& record, sqlite::RowidSource& rowids,

@@ -130,7 +130,8 @@ class Branch {
   Status check_size(BytesView sql);
   // `watch`, which also stops statements when the branch no longer fits().
   [[nodiscard]] Watch with_size_limit(const Watch& watch);
-  [[nodiscard]] execution::StatementRunner new_runner();
+  [[nodiscard]] execution::StatementRunner new_runner(
+      execution::SlowestStatements::Attempts* attempts = nullptr);
   [[nodiscard]] Status too_large(std::string_view what, std::uint64_t limit) const;
   [[nodiscard]] Status why_ended(sqlite::Fault fault, const std::string& text) const;
 

@@ -153,6 +153,7 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   const Status status = runner_.run_alone(request, ahead_->result);
   writer_.stop_while(nullptr);
   runner_.watch(nullptr);
+  SlowestStatements::of_process().count(runner_.take_attempts());
 
   if (was_stopped || (!status.ok() && stops())) {
     run.end = RunAhead::End::kStopped;
@@ -368,12 +369,14 @@ void GroupApply::commit_kept() {
   }
   committed_result_bytes_ = result_bytes_;
   outcomes_.commit_keys();
+  SlowestStatements::of_process().count(runner_.take_attempts());
   writer_.count(std::exchange(counts_, {}));
 }
 
 // Undoes the items before `end` that are not committed. Returns `why`, or the error of undoing it.
 Status GroupApply::give_up(const Writer::Mark& mark, std::size_t end, const Status& why) {
   outcomes_.roll_back_keys();
+  (void)runner_.take_attempts();
   // A text that has exceeded its budget may have committed a part, which has to run again.
   if (!why.ok()) runner_.abandon();
   counts_ = {};

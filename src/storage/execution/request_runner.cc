@@ -367,13 +367,17 @@ RequestRunner::Outcome RequestRunner::run_atomic_in_group(Run& run) {
 }
 
 StatementRunner RequestRunner::new_runner(const Run& run, StatementRunner::Between between) {
+  // The statements of a transaction have been counted on its branch.
+  const bool counts = purpose_ == Purpose::kApply && !run.reader.flags().replayed;
+  uncounted_.clear();
   const StatementRunner::Options options{
       .slow_log = run.rules.logs_slow_statements ? writer_.slow_log() : SlowLog(),
       .schema_log = &schema_log_,
       .branch_rows_bytes_max = branch_rows_bytes_max_,
       .skips_copies = run.rules.skips_copies,
       .hides_times = purpose_ == Purpose::kHistory,
-      .completes_vacuums = command::completes_vacuums(writer_.level())};
+      .completes_vacuums = command::completes_vacuums(writer_.level()),
+      .attempts = counts ? &attempts_ : &uncounted_};
   return {writer_.connection(), writer_.cache(), writer_.clock(), options, std::move(between)};
 }
 

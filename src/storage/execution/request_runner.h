@@ -83,6 +83,8 @@ class RequestRunner {
 
   // The definitions of the last request.
   [[nodiscard]] const SchemaLog& schema_log() const { return schema_log_; }
+  // The slow runs since the last call, for a caller that knows whether they are final.
+  SlowestStatements::Attempts take_attempts() { return std::exchange(attempts_, {}); }
 
   // The reason of the last kTrouble.
   [[nodiscard]] const Status& trouble() const { return trouble_; }
@@ -146,6 +148,8 @@ class RequestRunner {
   StoredStatements stored_;  // of the request that runs alone
   std::optional<Excess> excess_;
   SchemaLog schema_log_;
+  SlowestStatements::Attempts attempts_;
+  SlowestStatements::Attempts uncounted_;
 };
 
 }  // namespace rqlite::execution

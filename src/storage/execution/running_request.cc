@@ -29,9 +29,14 @@ std::optional<RunningRequest::Report> RunningRequest::report() {
   if (!current_) return std::nullopt;
   command::RequestReader reader(current_->encoded);
   const std::size_t statement = statement_.load(std::memory_order_relaxed);
-  for (std::size_t i = 0; i <= statement && reader.next_sql(); i++) continue;
-  return Report{current_->entry, current_->request, one_line(reader.sql(), kSqlBytesMax),
-                clock_.now() - current_->began, current_->is_open};
+  const BytesView first = reader.next_sql() ? reader.sql().substr(0, kSqlBytesMax) : BytesView();
+  for (std::size_t i = 0; i < statement && reader.next_sql(); i++) continue;
+  return Report{current_->entry,
+                current_->request,
+                one_line(reader.sql(), kSqlBytesMax),
+                clock_.now() - current_->began,
+                current_->is_open,
+                std::string(first)};
 }
 
 }  // namespace rqlite::execution

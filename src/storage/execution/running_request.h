@@ -18,11 +18,12 @@ namespace rqlite::execution {
 class RunningRequest {
  public:
   struct Report {
-    std::uint64_t entry = 0;  // its index; 0: a dry run, before the request enters the log
-    std::size_t request = 0;  // in that entry, from 1
-    std::string sql;          // the beginning of the current statement, on one line
-    Nanos time{0};            // since the request began
-    bool is_open = false;     // it runs ahead of the decision about its entry
+    std::uint64_t entry = 0;     // its index; 0: a dry run, before the request enters the log
+    std::size_t request = 0;     // in that entry, from 1
+    std::string sql;             // the beginning of the current statement, on one line
+    Nanos time{0};               // since the request began
+    bool is_open = false;        // it runs ahead of the decision about its entry
+    std::string first_sql = {};  // the beginning of its first statement
 
     // Such as "4711.3".
     [[nodiscard]] std::string name() const;

@@ -15,7 +15,8 @@ std::vector<SlowestStatements::Entry> SlowestStatements::entries(TimePoint now) 
   return entries_;
 }
 
-void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, TimePoint now) {
+void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, TimePoint now,
+                            Attempts* attempts) {
   sql = sql.substr(0, kSqlBytesMax);
   MutexLock lock(mutex_);
   forget_old(now);
@@ -28,9 +29,19 @@ void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, Ti
     entry = entries_.insert(entries_.end(), {kind, std::string(sql), took, 0, now});
   }
   entry->took = std::max(entry->took, took);
-  entry->runs++;
+  if (attempts == nullptr) entry->runs++;
+  if (attempts != nullptr) attempts->push_back(std::hash<BytesView>()(sql));
   entry->last = now;
   std::ranges::sort(entries_, std::ranges::greater(), &Entry::took);
+}
+
+void SlowestStatements::count(const Attempts& attempts) {
+  if (attempts.empty()) return;
+  MutexLock lock(mutex_);
+  for (Entry& each : entries_) {
+    each.runs +=
+        static_cast<std::uint64_t>(std::ranges::count(attempts, std::hash<BytesView>()(each.sql)));
+  }
 }
 
 void SlowestStatements::forget_old(TimePoint now) {

@@ -26,23 +26,29 @@ class SlowestStatements {
     std::string_view kind;  // "read" or "write"
     std::string sql;
     Nanos took;          // the longest run
-    std::uint64_t runs;  // that were not too short
+    std::uint64_t runs;  // that were not too short; 0: there were only attempts
     TimePoint last;      // the end of the last one
   };
 
   // Those of all connections of the process.
   static SlowestStatements& of_process();
 
-  // `kind` must be a constant.
-  void note(std::string_view kind, BytesView sql, Nanos took, TimePoint now) {
-    if (took >= kShortest) add(kind, sql, took, now);
+  // Hashes of texts whose runs are not counted yet: the server may undo a write and run it again.
+  using Attempts = std::vector<std::size_t>;
+
+  // `kind` must be a constant. With `attempts`, the run is listed now, but left to count().
+  void note(std::string_view kind, BytesView sql, Nanos took, TimePoint now,
+            Attempts* attempts = nullptr) {
+    if (took >= kShortest) add(kind, sql, took, now, attempts);
   }
+  void count(const Attempts& attempts) EXCLUDES(mutex_);
 
   // The slowest first.
   [[nodiscard]] std::vector<Entry> entries(TimePoint now) EXCLUDES(mutex_);
 
  private:
-  void add(std::string_view kind, BytesView sql, Nanos took, TimePoint now) EXCLUDES(mutex_);
+  void add(std::string_view kind, BytesView sql, Nanos took, TimePoint now, Attempts* attempts)
+      EXCLUDES(mutex_);
   void forget_old(TimePoint now) REQUIRES(mutex_);
 
   Mutex mutex_;

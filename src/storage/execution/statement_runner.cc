@@ -17,7 +17,6 @@
 #include "common/sql/statements.h"
 #include "storage/execution/incremental_vacuum.h"
 #include "storage/execution/query_runner.h"
-#include "storage/execution/slowest_statements.h"
 #include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/copy_target.h"
 
@@ -289,7 +288,8 @@ Nanos StatementRunner::note_time(BytesView sql, int runs) {
   const Nanos took = now - *std::exchange(timed_until_, now);
   untimed_ = 0;
   if (took >= kSlow && !is_on_branch() && !options_.hides_times) tell_of_slow(sql, took);
-  if (!options_.hides_times) SlowestStatements::of_process().note(kind(), sql, took, now);
+  if (!options_.hides_times)
+    SlowestStatements::of_process().note(kind(), sql, took, now, options_.attempts);
   if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
     cached->length.note_run(took / runs);
   }

@@ -14,6 +14,7 @@
 #include "storage/execution/key_spreader.h"
 #include "storage/execution/schema_log.h"
 #include "storage/execution/slow_log.h"
+#include "storage/execution/slowest_statements.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
 
@@ -44,6 +45,7 @@ class StatementRunner {
     bool skips_copies = false;       // VACUUM INTO does nothing
     bool hides_times = false;        // from the log and the list of slow statements
     bool completes_vacuums = false;  // otherwise PRAGMA incremental_vacuum frees only one page
+    SlowestStatements::Attempts* attempts = nullptr;  // null: slow runs count at once
   };
 
   StatementRunner(sqlite::Connection& connection, sqlite::StatementCache& cache, const Clock& clock,

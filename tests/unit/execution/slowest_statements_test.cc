@@ -33,6 +33,16 @@ TEST_F(SlowestStatementsTest, SlowestComesFirstAndEachTextOnce) {
   EXPECT_EQ(statements_.entries(kNow).front().runs, 3u);
 }
 
+TEST_F(SlowestStatementsTest, AttemptIsListedButCountsOnlyIfFinal) {
+  SlowestStatements::Attempts undone;
+  SlowestStatements::Attempts kept;
+  statements_.note("write", "a", 20ms, kNow, &undone);
+  EXPECT_THAT(texts(), ElementsAre("a"));
+  statements_.note("write", "a", 30ms, kNow, &kept);
+  statements_.count(kept);
+  EXPECT_EQ(statements_.entries(kNow).front().runs, 1U);
+}
+
 TEST_F(SlowestStatementsTest, FullListDropsTheFastest) {
   for (int i = 1; i <= 30; i++) statements_.note("read", std::to_string(i), i * 10ms, kNow);
   statements_.note("read", "too fast", 15ms, kNow);

@@ -35,6 +35,27 @@ TEST(ActivityTest, FirstStatementLeavesParametersOut) {
   EXPECT_EQ(first_statement(request_of("")), "");
 }
 
+TEST(ActivityTest, FirstStatementFollowsTheSession) {
+  const auto after_session = [](const std::string& body) {
+    net::Request request = request_of(body);
+    request.parameters = *net::Parameters::parse("session");
+    return first_statement(request);
+  };
+  EXPECT_EQ(after_session(R"(["", ["SELECT ?", "secret"]])"), "SELECT ?");
+  EXPECT_EQ(after_session(R"(["-- session \", )" + std::string(9000, 'x') + R"(","SELECT 1"])"),
+            "SELECT 1");
+  EXPECT_EQ(after_session(R"(["-- session 0 4 default"])"), "");
+  EXPECT_EQ(after_session(R"(["","SELECT)"), "SELECT");
+  EXPECT_EQ(after_session(R"(["\)"), "");
+}
+
+TEST(ActivityTest, FirstStatementOfLibsqlFollowsItsBegin) {
+  EXPECT_EQ(first_statement(request_of(R"({"steps":[{"sql":"BEGIN"},{"sql":"SELECT 1"}]})")),
+            "SELECT 1");
+  EXPECT_EQ(first_statement(request_of(R"({"sql":"BEGIN"})")), "BEGIN");
+  EXPECT_EQ(first_statement(request_of(R"({}"sql":"cut off)")), "cut off");
+}
+
 TEST(ActivityTest, WritesAreCountedByUserAndAddress) {
   FakeClock clock;
   Activity activity(clock, {});

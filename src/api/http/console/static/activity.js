@@ -54,11 +54,13 @@ const sender = ({user, client, forwarded, mcp_tool: tool}) =>
 
 async function refresh() {
   const {running, slowest, applying} = JSON.parse(await ask("GET", "/activity"));
+  const own = applying && running.find((each) => each.stop === applying.request);
   const writes = (applying?.long ? [applying] : []).map((each) => [`write ${each.request}`,
-    `${time(each.seconds)}, all other writes wait for it`, () => makeItem(each.sql, stopButton(each.request))]);
-  show(byId("running"), [...writes, ...running.map((each) => [`running ${each.id}`,
-    `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, stopButton(each.id))])],
-       "No request runs on this node.");
+    `${time(each.seconds)}, ${own ? `${sender(own)}, ` : ""}all other writes wait for it`,
+    () => makeItem(each.sql, stopButton(each.request))]);
+  const others = running.filter((each) => each !== own).map((each) => [`running ${each.id} ${each.stop}`,
+    `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, each.stop ? stopButton(each.stop) : "")]);
+  show(byId("running"), [...writes, ...others], "No request runs on this node.");
   show(byId("slowest"), slowest.map((each) => [`slow ${each.sql}`,
     `${time(each.seconds)}, ${each.kind}, ${count(each.runs, "slow run")}, the last one ` +
     `${time(each.ended_seconds_ago)} ago`, () => makeItem(each.sql)]),
