@@ -38,25 +38,6 @@ bool needs_writer(BytesView batch) {
   return false;
 }
 
-// Only the response to a write can say that an atomic script is undone.
-std::unique_ptr<execution::QuerySink> sink_for(BytesView batch, Client& client) {
-  const command::RequestReader reader(command::first_request(batch));
-  if (!reader.flags().is_all_or_nothing) return client.reads();
-  const std::shared_ptr<replica::WriteCallback> callback = client.writes();
-  auto then = [callback,
-               session = command::to_text(reader.session())](Result<Requests::Response> response) {
-    if (!response.ok()) return callback->failed(response.error());
-    std::vector<command::RequestResult> results;
-    command::RequestResult& result = results.emplace_back(std::move(response->result));
-    if (!result.statements.empty() && !result.statements.back().error.empty()) {
-      result.error = execution::kUndone;
-      result.session = session;
-    }
-    callback->applied(response->index, std::move(results));
-  };
-  return whole_result(std::move(then), nullptr);
-}
-
 }  // namespace
 
 bool is_of_reader(BytesView batch) {
@@ -64,17 +45,37 @@ bool is_of_reader(BytesView batch) {
 }
 
 void run_for_reader(replica::Database& database, execution::Query query,
-                    std::unique_ptr<execution::QuerySink> sink) {
+                    std::shared_ptr<replica::WriteCallback> callback, std::stop_token client_gone) {
+  const command::RequestReader reader(command::first_request(query.request));
+  auto then = [callback = std::move(callback), flags = reader.flags(),
+               session = command::to_text(reader.session())](Result<Requests::Response> response) {
+    if (!response.ok()) return callback->failed(response.error());
+    std::vector<command::RequestResult> results;
+    command::RequestResult& result = results.emplace_back(std::move(response->result));
+    if (!flags.unified) {
+      for (command::StatementResult& each : result.statements) each.rows = nullptr;
+    }
+    if (flags.is_all_or_nothing && !result.ok()) {
+      result.error = execution::kUndone;
+      result.session = session;
+    }
+    callback->applied(response->index, std::move(results));
+  };
+  auto is_wanted = [gone = std::move(client_gone)] { return !gone.stop_requested(); };
   query.replaces_write = true;
-  database.query(std::move(query), std::move(sink));
+  database.query(std::move(query), whole_result(std::move(then), std::move(is_wanted)));
 }
 
 void run_here(replica::Database& database, execution::Query query,
               const std::optional<command::Origin>& origin, std::shared_ptr<Client> client,
               std::function<void()> elsewhere) {
   if (is_of_reader(query.request)) {
-    auto sink = sink_for(query.request, *client);
-    return run_for_reader(database, std::move(query), std::move(sink));
+    // Only the response to a write can say that a script is undone, and only that to a read
+    // streams.
+    if (command::RequestReader(command::first_request(query.request)).flags().is_all_or_nothing)
+      return run_for_reader(database, std::move(query), client->writes(), client->watch());
+    query.replaces_write = true;
+    return database.query(std::move(query), client->reads());
   }
   const auto waiting = std::make_shared<execution::Query>(std::move(query));
   const auto write = [&database, waiting, origin, client] {

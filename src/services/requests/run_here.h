@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 
 #include "common/base/unique_function.h"
 #include "storage/command/command.h"
@@ -22,6 +23,8 @@ class Client {
   // One of the two is called, once: all statements only read, or the request is a write.
   virtual std::unique_ptr<execution::QuerySink> reads() = 0;
   virtual std::unique_ptr<replica::WriteCallback> writes() = 0;
+  // Tells when the client disconnects. Call it on the client's thread.
+  virtual std::stop_token watch() { return {}; }
   // Calls `write`, on any thread, once the request may be written.
   virtual void before_write(UniqueFunction<void()> write) { write(); }
   // Runs `work` on the client's thread, where a short read runs, too.
@@ -30,9 +33,9 @@ class Client {
 
 // Whether the user of the request in `batch` may only read. It must never occupy the writer.
 bool is_of_reader(BytesView batch);
-// Runs such a request as a query, which ends at an error where a write would.
+// Runs such a request as a query, and reports it as a write.
 void run_for_reader(replica::Database& database, execution::Query query,
-                    std::unique_ptr<execution::QuerySink> sink);
+                    std::shared_ptr<replica::WriteCallback> callback, std::stop_token client_gone);
 
 // Runs a request on this node: as a query if its user or all its statements only read, otherwise as
 // a write. `origin`: as in replica::WriteOptions. If `elsewhere` is set, it is called, on any

@@ -10,7 +10,6 @@
 #include "api/http/sql/changes.h"
 #include "api/http/sql/sql_request.h"
 #include "common/net/watch_client.h"
-#include "services/requests/requests.h"
 #include "services/requests/run_here.h"
 #include "storage/replica/database.h"
 
@@ -91,22 +90,6 @@ class WriteReply final : public replica::WriteCallback {
   OnRejected on_rejected_;
 };
 
-// Runs the statements of a user who may only read as a query, so that no write waits for them.
-void execute_as_query(LocalNode& node, execution::Query query, net::Reply& reply,
-                      std::shared_ptr<replica::WriteCallback> callback) {
-  auto then = [callback = std::move(callback)](Result<requests::Requests::Response> response) {
-    if (!response.ok()) return callback->failed(response.error());
-    for (command::StatementResult& each : response->result.statements) each.rows = nullptr;
-    std::vector<command::RequestResult> results;
-    results.push_back(std::move(response->result));
-    callback->applied(response->index, std::move(results));
-  };
-  requests::run_for_reader(
-      node.database(), std::move(query),
-      requests::whole_result(std::move(then),
-                             [gone = net::watch_client(reply)] { return !gone.stop_requested(); }));
-}
-
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   Attempt attempt) {
   const RequestOptions options(request.parameters, node);
@@ -120,7 +103,8 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (requests::is_of_reader(*encoded)) {
     execution::Query query{.request = *std::move(encoded), .level = execution::Level::kWeak};
     query.timeout = timeout;
-    return execute_as_query(node, std::move(query), client, std::move(callback));
+    return requests::run_for_reader(node.database(), std::move(query), std::move(callback),
+                                    net::watch_client(client));
   }
   node.database().write_request(*std::move(encoded), {.origin = attempt.origin, .timeout = timeout},
                                 std::move(callback));

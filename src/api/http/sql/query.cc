@@ -201,6 +201,7 @@ class UnifiedClient final : public requests::Client {
   std::unique_ptr<replica::WriteCallback> writes() override {
     return make_write_reply(options_, reply_, served_by_, on_rejected_);
   }
+  std::stop_token watch() override { return net::watch_client(*reply_); }
   void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
 
  private:
