@@ -37,7 +37,8 @@ def requests_for(node):
     yield "POST", "/db/query?level=linearizable", [COUNT]
     yield "POST", f"/db/query?at={name}", [COUNT]
     yield "POST", "/db/sql", [COUNT]
-    yield "POST", "/db/rows/t", {"v": 2}
+    # Without `wait`, this row could take the id of the transaction's row, which is a conflict.
+    yield "POST", "/db/rows/t?wait", {"v": 2}
     yield "POST", f"/db/transaction/{Transaction(node, *ROW).name}/commit"
     yield "DELETE", f"/db/transaction/{Transaction(node, *ROW).name}"
     yield "POST", "/db/transaction", ROW
