@@ -2,6 +2,8 @@
 
 import http.client
 import json
+import math
+import time
 from urllib.parse import quote
 
 
@@ -30,10 +32,12 @@ class Events:
         self.response.close()
         self._connection.close()
 
-    def next(self):
+    def next(self, within=math.inf):
         """The JSON of the next event, or None at the end of the stream. Raises Unavailable."""
         fields = {}
+        deadline = time.monotonic() + within  # signs of life keep the socket from timing out
         while line := self.response.readline().decode():
+            assert time.monotonic() < deadline, f"no event within {within} s"
             name, _, value = line.rstrip("\n").partition(": ")
             fields[name] = value
             if line == "\n" and fields.get("event") == "alive":

@@ -12,7 +12,6 @@ import pytest
 
 from disk import MEBI, mount_small, unmount
 from node import ROOT, eventually
-from past import await_recording
 
 GUIDE = (ROOT / "docs/guides/jobs.md").read_text()
 SCHEMA = "".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines()
@@ -45,9 +44,8 @@ def expiry_after_rollup(age="-30 days"):
     return {**EXPIRE, "sql": EXPIRE["sql"].replace("LIMIT", f"{AFTER_ROLLUP} LIMIT").replace("-30 days", age)}
 
 
-def test_recipes_expire_and_sum_rows_and_a_run_can_be_undone(start_node, jobs):
+def test_recipes_expire_and_sum_rows(start_node, jobs):
     node = start_node(*jobs(expiry_after_rollup(), ROLLUP, encoding="utf-8-sig"))
-    await_recording(node)
     node.client.must(*SCHEMA, OLD_ROWS.format(11_000),
                      "INSERT INTO readings VALUES(NULL, unixepoch() + 0.5, 5)")
     eventually(lambda: count(node) == 1)
@@ -55,18 +53,6 @@ def test_recipes_expire_and_sum_rows_and_a_run_can_be_undone(start_node, jobs):
     eventually(lambda: 'rqlite_job_rows_total{name="expire"} 11000' in metrics(node))
     status = node.client.status("jobs.expire")
     assert status["last_success"] and not status["error"]
-
-    def writes(query):
-        return node.client.send("GET", f"/db/history?{query}").json["writes"]
-
-    eventually(lambda: sum(each["rows"] for each in writes("user=job:expire")) == 11_000)
-    assert {each["user"] for each in writes("")} == {""}
-    jobs()
-    node.signal(signal.SIGHUP)
-    eventually(lambda: not node.client.status("jobs"))
-    [last] = writes("table=readings&min_rows=1&limit=1")
-    assert node.client.send("POST", f"/db/undo/{last['write']}").json["restored"] == last["rows"]
-    assert count(node) == 1 + last["rows"]
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):

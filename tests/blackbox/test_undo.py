@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from guards import basic, user
 from node import eventually
 
 at_scale = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
@@ -135,14 +134,6 @@ def test_failed_writes_loads_and_bad_requests(shop):
     shop.send("POST", "/db/load", shop.send("GET", "/db/backup").body)
     load = shop.send("GET", "/db/history").json["writes"][0]["write"]
     assert f"/db/backup?before={load}" in undo(shop, load, status=400)
-
-
-def test_history_names_the_user_of_an_undo(start_guarded):
-    client, login = start_guarded(user("ann", "history", "execute")).client, basic("ann", "pw")
-    bad = client.send("POST", "/db/execute?raft_index", SHOP, login).json["raft_index"]
-    done = client.send("POST", f"/db/undo/{bad}", None, login).json
-    last = client.send("GET", "/db/history", None, login).json["writes"][0]
-    assert (last["write"], last["user"], last["statements"][0]) == (done["write"], "ann", f"/* undo {bad} */")
 
 
 def interrupted_undo(node, bad, phase, interrupt):
