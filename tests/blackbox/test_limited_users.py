@@ -293,7 +293,7 @@ def test_reader_gets_the_responses_of_a_user_who_may_write(start_limited):
                  ["BEGIN IMMEDIATE; SELECT json('x'); COMMIT"], ["SELECT x", "SELECT 1"]):
         for route in ("/db/execute", "/db/request", "/db/script", "/db/script?atomic"):
             assert ask(node, "POST", route, basic("reader", "pw"), body).json == \
-                ask(node, "POST", route, ROOT_LOGIN, body).json, (route, body)
+                ask(node, "POST", route, basic("agent", "pw"), body).json, (route, body)
     reply = ask(node, "POST", "/db/script", basic("reader", "pw"), ["PRAGMA foreign_keys=ON"])
     assert reply.json["session"] == "-- session 0 0 on"
 

@@ -9,8 +9,10 @@ import subprocess
 
 import pytest
 
+from archives import restored, tool
 from members import TABLE, Member, Nodes
 from node import ROOT, RQLITED, eventually
+from past import writes
 from queues import dead_letters, lines
 from test_maintenance import await_runs
 from writers import TABLE as WRITTEN
@@ -72,6 +74,27 @@ def test_new_release_opens_spool_dead_letters_and_history(release, make_node):
     writes = client.send("GET", "/db/history?limit=1000").json["writes"]
     [delete] = [each["write"] for each in writes if each["statements"] == ["DELETE FROM log"]]
     assert client.query(["SELECT line FROM log"], before=delete).results[0]["values"] == [[0]]
+
+
+@pytest.mark.parametrize("stored", sorted(ROOT.glob("tests/released/*/forked.tar.xz")),
+                         ids=lambda path: path.parent.name)
+def test_new_release_lists_undoes_and_restores_the_writes_of_libsql_clients(stored, make_node, home):
+    """Release 0.6.0 has marked them as changing nothing."""
+    unpack(stored, home / "forked")
+    config = home / "restore.json"
+    place = {"dir": str(home / "forked/bucket"), "name": "db.sqlite.gz"}
+    config.write_text(json.dumps({"type": "file", "timestamp": True, "sub": place}))
+    assert restored(config) == [[1], [2], [3]]
+    assert "lacks writes" in tool("restore", config, home / "db").stderr
+    node = make_node("-node-id", "n1", "-history", "36500d", directory=home / "forked")
+    node.start()
+    listed = writes(node)
+    assert [each["statements"][0].split()[0] for each in listed] == ["DELETE", "DELETE", "INSERT", "CREATE"]
+    [cluster] = {path.parent.name for path in home.glob("forked/bucket/history/*/log-*")}
+    assert "id = 4" in tool("list", config, "-cluster", cluster, "-since", listed[1]["time"]).stdout
+    for write, rows in (listed[1], [1, 2, 3, 4]), (listed[2], []):
+        assert node.client.send("POST", f"/db/undo/{write['write']}").status == 200
+        assert node.client.column("SELECT id FROM t") == rows
 
 
 @pytest.fixture
