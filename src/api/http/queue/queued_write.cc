@@ -11,6 +11,7 @@
 #include "cluster/port/cluster.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/database.h"
+#include "storage/replica/long_writes.h"
 
 namespace rqlite::http {
 namespace {
@@ -84,8 +85,11 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
   explicit OutcomeWaiter(std::shared_ptr<QueuedWrite> write) : write_(std::move(write)) {}
 
   bool takes_failure(BytesView encoded, const command::RequestResult& result) override {
+    // A log agent would start a cancelled write again.
+    const bool may_retry = command::effect_of(result) == command::Effect::kNotRun &&
+                           result.error != replica::kCancelled;
     const bool client_notices =
-        write_->client_.reads_results() || command::effect_of(result) == command::Effect::kNotRun ||
+        write_->client_.reads_results() || may_retry ||
         (write_->are_letters_full_ && queue::is_repeatable(encoded, result));
     is_returned_ = client_notices && !write_->is_decided_.exchange(true);
     has_dead_letter_ = !is_returned_;
