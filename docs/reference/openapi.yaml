@@ -991,6 +991,10 @@ paths:
           in: query
           description: Also failed requests without effect, and the statements of undos.
           schema: {$ref: "#/components/schemas/Switch"}
+        - name: nojobs
+          in: query
+          description: No runs of scheduled jobs.
+          schema: {$ref: "#/components/schemas/Switch"}
         - name: min_rows
           in: query
           description: Only writes that changed at least this many rows.

@@ -71,9 +71,9 @@ def test_history_lists_a_write_if_it_has_changed_something(trial):
     trial.start()
     rows = write(trial)
     user = trial.route.user or trial.user
-    for query in "", "table=t", "table=t&min_rows=1", f"user={user}":
+    for query in "", "nojobs", "table=t", "table=t&min_rows=1", f"user={user}":
         found = listed(trial, query)
-        if not rows or (not query and "unfiltered history" in trial.route.exceptions):
+        if not rows or (query == "nojobs" and user.startswith("job:")):
             assert found == [], query
             continue
         assert [(each["user"], each["tables"], each["rows"]) for each in found] == [(user, ["t"], 1)], query

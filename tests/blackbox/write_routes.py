@@ -403,7 +403,8 @@ ROUTES = [
     Route("resend", resend, make_dead_letter, exceptions={
         "running request": "it is that of the operator, and only names dead letters"}),
     Route("load", load, exceptions={
-        "limited": "the permission load is not subject to limits"}),
+        "limited": "the permission load is not subject to limits",
+        "SQL of the request": "it is listed before its body has arrived"}),
     Route("transaction", transaction, runs_before_commit=True, exceptions={
         "SQL of the request": "the request only commits"}),
     Route("libsql_statement", libsql_statement),
@@ -415,8 +416,7 @@ ROUTES = [
     Route("job", job, user="job:once", exceptions={
         "limited": "jobs have all rights",
         "follower": "only the leader runs jobs",
-        "running request": "no client has sent it",
-        "unfiltered history": "frequent runs would hide the writes of clients"}),
+        "running request": "no client has sent it"}),
     Route("undo", undo, insert_and_delete, sql="/* undo", exceptions={
         "limited": "history shows the rows of all tables, so limited users cannot undo",
         "deferred_key": "a missing parent is a conflict, which the undo finds before it writes",

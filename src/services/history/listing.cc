@@ -162,7 +162,7 @@ bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
     if (!request.ok() || request.statements().empty()) continue;
     if (!filter.shows_all && UndoClaims::claimed_by(entry.requests[number - 1])) continue;
     if (filter.author && !filter.author->has_sent(request)) continue;
-    if (request.user().is_job() && !filter.shows_all && !filter.author && !filter.table) continue;
+    if (filter.hides_jobs && request.user().is_job()) continue;
     Write write{.id = id,
                 .unix_milliseconds = time,
                 .user = std::string(request.user().name),

@@ -40,8 +40,7 @@ struct Write {
   bool is_truncated = false;
 };
 
-// A load may have changed any rows, so `table` and `min_rows` do not exclude it. Scheduled jobs
-// would hide all other writes, so they need `table`, `author` or `shows_all`.
+// A load may have changed any rows, so `table` and `min_rows` do not exclude it.
 struct Filter {
   std::optional<std::string> table = std::nullopt;  // ignores case, as SQLite does
   std::optional<Author> author = std::nullopt;
@@ -53,6 +52,7 @@ struct Filter {
   // Also failed requests without effect, the statements and staging tables of undos, and the checks
   // of the console's Data page.
   bool shows_all = false;
+  bool hides_jobs = false;  // the runs of scheduled jobs
 };
 
 struct Page {

@@ -214,8 +214,10 @@ std::string with_fixed_time(const std::string& when) {
 Result<std::string> find_last_write(Session& session, const HistoryArguments& arguments) {
   HistoryArguments filter{kListOptions, {}, arguments.options};
   filter.options.erase("--table");  // it selects a part of the write
+  HistoryJob job = filter.job("db/history?limit=1");
+  if (!filter.has("--user")) add_to_query(job.request.url, "nojobs");
   const Result<JsonDocument> page =
-      history_object(run_job(session.node(), filter.job("db/history?limit=1")), "writes");
+      history_object(run_job(session.node(), std::move(job)), "writes");
   if (!page.ok()) return page.error();
   if ((*page)["writes"].elements().empty()) return invalid("history has no such write");
   std::string write = text_of((*page)["writes"].elements().front()["write"]);

@@ -47,7 +47,8 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters, Wal
     return {};
   };
   const auto parse_time = [now](std::string_view text) { return history::parse_time(text, now); };
-  history::Filter filter{.shows_all = parameters.has("all")};
+  history::Filter filter{.shows_all = parameters.has("all"),
+                         .hides_jobs = parameters.has("nojobs")};
   if (parameters.has("table")) filter.table = parameters.text("table", "");
   if (parameters.has("user")) filter.author = {std::string(parameters.text("user", ""))};
   RETURN_IF_ERROR(read_parameter("since", parse_time, filter.since));
