@@ -61,6 +61,8 @@ def test_function_of_an_extension_wins(start_node, make_node, home):
     assert without.client.rows("SELECT a FROM t NOT INDEXED") == [[1]]
     assert "unknown function: median()" in without.client.execute(["INSERT INTO t VALUES(2)"]).text
     assert without.client.value("SELECT median(a) FROM t") == 1
+    backup = without.client.send("GET", "/db/backup").body
+    assert "misuse of aggregate" in without.client.send("POST", "/db/load", backup).text
     without.client.must("DROP TABLE t")
 
 
