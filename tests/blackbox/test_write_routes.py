@@ -53,7 +53,8 @@ def trial(case, home, pause_library):
 def write(trial):
     """Returns the rows that it has stored."""
     outcome = trial.run()
-    rows = [[key, value] for key, value, _ in trial.write.rows if trial.write.is_stored]
+    count = outcome.rows if trial.write is LATE_FAILURE else int(trial.write.is_stored)
+    rows = [[key, value] for key, value, _ in trial.write.rows[:count]]
     assert trial.stored() == rows and trial.write.error in outcome.text, outcome
     return rows
 
@@ -66,7 +67,7 @@ def listed(trial, query):
             if int(each["write"].split(".")[0]) > trial.last_index_before]
 
 
-@on_every_route(*EACH_KIND, combines_variants=True, also_quick=lambda case: case.write is CHANGE)
+@on_every_route(*EACH_KIND, LATE_FAILURE, combines_variants=True, also_quick=lambda case: case.write is CHANGE)
 def test_history_lists_a_write_if_it_has_changed_something(trial):
     trial.start()
     rows = write(trial)
@@ -100,7 +101,7 @@ def await_backup(trial, index):
     eventually(lambda: int(trial.get("/status?key=auto_backups.last_index") or 0) >= index, WAIT)
 
 
-@on_every_route(*EACH_KIND)
+@on_every_route(*EACH_KIND, LATE_FAILURE)
 def test_restore_from_the_archive_has_the_last_change(trial):
     """An abandoned deployment has a newer backup, so the restore must also know which write is a change."""
     storage = trial.save("storage.json", directory(trial.home / "storage") | ARCHIVED)
@@ -202,6 +203,7 @@ def test_cancelled_write_leaves_nothing_and_says_so(trial):
     outcome = trial.run()
     assert (outcome.is_success, outcome.rows) == (False, 0) and trial.write.error in outcome.text, outcome
     assert listed(trial, "table=t") == []
+    assert trial.route.name != "rows" or trial.get("/db/queue", trial.receiver)["dead_letters"] == 1
     trial.must(OTHER_WRITE)
     for node in trial.nodes:
         eventually(lambda: trial.ask("POST", "/db/query?level=none", [SELECT], node).results[0].get("values")

@@ -95,7 +95,7 @@ bool has_changed_nothing(const execution::RequestEffect& effect, BytesView bytes
   if (effect.error == 0) return effect.is_void;
   command::RequestReader request(bytes);
   if (request.flags().is_all_or_nothing) return true;
-  // Below level 5, history lacks `is_void`.
+  // Up to release 0.6.0, `is_void` missed these rollbacks.
   const bool has_named_no_table = effect.tables.empty() && request.count_up_to(2) == 1;
   if (effect.is_void || !(request.flags().transaction || has_named_no_table)) return effect.is_void;
   while (request.next_sql()) {

@@ -320,9 +320,8 @@ void GroupApply::keep(const Item& item) {
     RequestEffect& effect = effects[item.request];
     effect.has_run = true;
     note_first_shared_error(result, effect);
-    effect.is_void =
-        command::effect_of(result) == command::Effect::kRolledBack ||
-        (effect.error != 0 ? !writer_.summary().has_written : writer_.has_changed_nothing());
+    effect.is_void = command::effect_of(result) == command::Effect::kRolledBack ||
+                     writer_.has_changed_nothing(effect.error != 0);
     effect.dropped_rows = writer_.summary().dropped_rows;
     effect.rows = writer_.summary().rows;
     effect.last_rowid = writer_.summary().last_rowid;

@@ -361,7 +361,10 @@ RequestRunner::Outcome RequestRunner::run_atomic_in_group(Run& run) {
     }
     run.has_failed = true;
   }
-  if (run.has_failed) outcome = control("ROLLBACK TO request");
+  if (run.has_failed) {
+    writer_.note_rollback();
+    outcome = control("ROLLBACK TO request");
+  }
   if (outcome == Outcome::kDone) outcome = control("RELEASE request");
   return outcome;
 }

@@ -222,10 +222,10 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   summary_.ids.clear();
 }
 
-bool Writer::has_changed_nothing() {
-  if (has_changed_rows_ || summary_.rows != 0) return false;
+bool Writer::has_changed_nothing(bool has_error) {
+  if (connection_->is_autocommit()) return commits() == commits_before_;
   // The requests of a group share their pages, but can change only rows.
-  return !connection_->is_autocommit() || commits() == commits_before_;
+  return has_error ? !summary_.has_written : !has_changed_rows_ && summary_.rows == 0;
 }
 
 void Writer::count_changes() {

@@ -204,8 +204,10 @@ class Writer {
   [[nodiscard]] std::uint64_t commits() {
     return is_open() ? connection_->wal_position().commits : 0;
   }
-  // Whether the request that has just succeeded has changed nothing.
-  [[nodiscard]] bool has_changed_nothing();
+  // Whether the request that has just ended has changed nothing.
+  [[nodiscard]] bool has_changed_nothing(bool has_error);
+  // The request has failed in its group, and is rolled back.
+  void note_rollback() { summary_.has_written = false; }
 
  private:
   // What an entry decides about its statements, beside its requests. The same on every member.
