@@ -279,7 +279,7 @@ def endless_read(*before):
 def begin_endless(node, *before):
     """The thread of the request, and the list of its reply."""
     waiting = in_background(lambda: node.new_client().send("POST", "/v2/pipeline", endless_read(*before)))
-    eventually(lambda: running(node, before[0] if before else ENDLESS))
+    eventually(lambda: running(node))
     return waiting
 
 
