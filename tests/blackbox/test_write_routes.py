@@ -193,8 +193,7 @@ def test_activity_shows_a_write_once_and_only_while_it_runs(trial):
             assert is_the_insert(request) or "SQL of the request" in trial.route.exceptions, request["sql"]
     eventually(lambda: not (now := activity())["running"] and "applying" not in now, WAIT)
     [slow] = eventually(lambda: list(filter(is_the_insert, activity()["slowest"])), WAIT)
-    # A transaction's statement runs on its branch, and again at the commit.
-    assert slow["runs"] <= (2 if trial.route.runs_before_commit else 1)
+    assert slow["runs"] == 1
 
 
 @on_every_route(CANCELLED)
