@@ -4,9 +4,7 @@
 #include <functional>
 #include <utility>
 
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" void rqlite_guard_allocations(void* guard, int (*permits)(void*, std::size_t),
-                                         std::size_t from_bytes);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 

@@ -9,19 +9,10 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/write_summary.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" const char* rqlite_provider_of(sqlite3* database, const char* table, const char* schema);
-// In src/storage/sqlite/amalgamation/rights.c.
-extern "C" void rqlite_ask_for_rights(sqlite3* database, int asks, int merges_views,
-                                      int reads_all_tables);
-extern "C" int rqlite_authorizes_key_action(sqlite3* database);
-extern "C" int rqlite_knows_table(sqlite3* database, const char* name, const char* schema);
-extern "C" int rqlite_authorizes_own_text(sqlite3* database);
-extern "C" int rqlite_authorizes_shadow_table(sqlite3* database, const char* name);
 
 namespace rqlite::sqlite {
 namespace {

@@ -8,15 +8,8 @@
 
 #include "common/base/base64.h"
 #include "common/base/json_text.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/step_effect.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" const char* rqlite_changed_column(sqlite3* database, int column);
-extern "C" int rqlite_changed_table_has_rowid(sqlite3* database);
-// Declared only with SQLITE_ENABLE_PREUPDATE_HOOK, which the amalgamation is compiled with.
-extern "C" int sqlite3_preupdate_old(sqlite3*, int, sqlite3_value**);
-extern "C" int sqlite3_preupdate_new(sqlite3*, int, sqlite3_value**);
-extern "C" int sqlite3_preupdate_count(sqlite3*);
 
 namespace rqlite::sqlite {
 namespace {

@@ -12,36 +12,13 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/sqlite/access_check.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/entry_vfs.h"
 #include "storage/sqlite/limited_change.h"
 #include "storage/sqlite/scoped_flag.h"
 #include "storage/sqlite/sql_text.h"
 #include "storage/sqlite/step_effect.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" RqliteFields rqlite_fields(sqlite3* database);
-extern "C" void rqlite_set_changes(sqlite3* database, sqlite3_int64 changes);
-extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
-extern "C" std::uint64_t rqlite_take_unreported_frames(sqlite3* database);
-extern "C" long long rqlite_wal_database_bytes(sqlite3* database);
-extern "C" long long rqlite_free_page_bytes(sqlite3* database);
-extern "C" int rqlite_has_deferred_violations(sqlite3* database);
-extern "C" int rqlite_has_orphans(sqlite3* database);
-extern "C" void rqlite_enlarge_cache(sqlite3* database, int kib);
-extern "C" std::uint32_t rqlite_commits(sqlite3* database);
-extern "C" int rqlite_is_open_elsewhere(sqlite3* database);
-extern "C" int rqlite_has_temporary_database(sqlite3* database);
-extern "C" void rqlite_forget_interrupt(sqlite3* database);
-extern "C" unsigned long long rqlite_schema_stamp(sqlite3* database);
-extern "C" void rqlite_forget_outdated_state(sqlite3* database);
-extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
-extern "C" void rqlite_hide_known_views(sqlite3* database, int hides);
-extern "C" void rqlite_set_local_read(sqlite3* database, int is_local);
-// In src/storage/sqlite/amalgamation/late_pragma.c.
-extern "C" void rqlite_honor_late_pragma(sqlite3* database, int honors);
-// In src/storage/sqlite/amalgamation/alter_column.c.
-extern "C" void rqlite_allow_alter_column(sqlite3* database, int allowed);
 
 namespace rqlite::sqlite {
 namespace {

@@ -13,7 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "storage/sqlite/alarm_thread.h"
-#include "storage/sqlite/amalgamation/fields.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/authorizer.h"
 #include "storage/sqlite/branch_vfs.h"
 #include "storage/sqlite/change_capture.h"

@@ -3,21 +3,9 @@
 
 #include <string_view>
 
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/dropped_rows.h"
-
-// In src/storage/sqlite/amalgamation/rights.c.
-extern "C" void rqlite_virtual_row_hook(sqlite3* database, void (*hook)(void*, int, const char*));
-extern "C" int rqlite_changes_own_row(sqlite3* database);
-// In src/storage/sqlite/amalgamation/taken_ids.c.
-extern "C" void rqlite_id_hook(sqlite3* database, void* listener,
-                               void (*on_taken)(void*, const char*, sqlite3_int64),
-                               void (*on_lost_name)(void*, const char*));
-// Declared only with SQLITE_ENABLE_PREUPDATE_HOOK, which the amalgamation is compiled with.
-extern "C" void* sqlite3_preupdate_hook(sqlite3*,
-                                        void (*)(void*, sqlite3*, int, char const*, char const*,
-                                                 sqlite3_int64, sqlite3_int64),
-                                        void*);
 
 namespace rqlite::sqlite {
 

@@ -10,12 +10,9 @@
 #include "common/sql/scanner.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/sql_writer.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" long long rqlite_temporary_bytes(sqlite3* database);
-extern "C" signed char* rqlite_next_auto_vacuum(sqlite3* database);
 
 namespace rqlite::sqlite {
 namespace {

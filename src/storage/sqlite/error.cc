@@ -4,9 +4,7 @@
 
 #include <string_view>
 
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" int rqlite_take_out_of_memory();
-extern "C" int rqlite_hides_history(const sqlite3* database);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

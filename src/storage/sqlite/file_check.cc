@@ -14,14 +14,11 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/functions/added_functions.h"
 #include "storage/sqlite/functions/vector_functions.h"
 #include "storage/sqlite/missing_extension.h"
 #include "storage/sqlite/schema_check.h"
-
-// Defined in amalgamation/file_check.c.
-extern "C" void rqlite_begin_file_check(sqlite3* database);
-extern "C" void rqlite_forget_index(sqlite3* database, const char* name);
 
 namespace rqlite::sqlite {
 namespace {

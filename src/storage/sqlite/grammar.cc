@@ -4,10 +4,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-
-// In src/storage/sqlite/amalgamation/grammar.c.
-extern "C" long long rqlite_next_token(const char* text, int* kind, int* other_kind);
-extern "C" int rqlite_parse_token(unsigned short* states, int size, int capacity, int kind);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

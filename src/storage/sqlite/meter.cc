@@ -8,12 +8,7 @@
 
 #include "common/base/check.h"
 #include "common/base/file_system.h"
-
-// In src/storage/sqlite/amalgamation/meter.c.
-extern "C" RqliteMeter* rqlite_meter(sqlite3* database);
-extern "C" void rqlite_begin_statement(sqlite3* database, int may_begin_transaction);
-extern "C" std::int64_t rqlite_disk_bytes_left(const RqliteMeter* meter);
-extern "C" std::int64_t rqlite_gap_bytes(const RqliteGaps* gaps, std::int64_t row_bytes);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -5,19 +5,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
-
-// In src/storage/sqlite/amalgamation/.
-extern "C" int rqlite_hold_commits(sqlite3* database, RqlitePending* pending, int goes_on);
-extern "C" int rqlite_publish_commits(sqlite3* database);
-extern "C" void rqlite_set_undo_point(RqlitePending* pending);
-extern "C" int rqlite_undo_commits(sqlite3* database);
-extern "C" std::uint32_t rqlite_pending_frames(sqlite3* database, int after_undo_point);
-extern "C" void rqlite_written_pages(sqlite3* database, void (*visit)(void*, std::uint32_t),
-                                     void* visitor);
-extern "C" std::uint64_t rqlite_wal_frames(sqlite3* database);
-extern "C" int rqlite_wal_page_bytes(sqlite3* database);
-extern "C" int rqlite_compact_wal(sqlite3* database, std::uint32_t frames,
-                                  std::uint32_t obsolete_min);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

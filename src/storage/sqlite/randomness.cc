@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstring>
 
+#include "storage/sqlite/amalgamation/additions.h"
+
 namespace rqlite::sqlite {
 
 constinit thread_local RandomnessScope::Source RandomnessScope::current_;

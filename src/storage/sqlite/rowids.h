@@ -3,11 +3,7 @@
 #include <cstdint>
 #include <string_view>
 
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" void rqlite_set_rowid_source(void* source,
-                                        long long (*choose)(void*, const char*, long long),
-                                        void (*note_taken)(void*, const char*, long long),
-                                        void (*note_inserted)(void*, const char*, long long));
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 

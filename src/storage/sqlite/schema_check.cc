@@ -9,9 +9,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-
-// Defined in amalgamation/file_check.c.
-extern "C" const char* rqlite_malformed_own_table(sqlite3* database);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

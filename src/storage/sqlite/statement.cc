@@ -4,16 +4,9 @@
 
 #include <utility>
 
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/randomness.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" int rqlite_has_short_steps(sqlite3_stmt* statement);
-extern "C" int rqlite_set_journal(sqlite3_stmt* statement, int keeps);
-extern "C" int rqlite_has_loop(sqlite3_stmt* statement);
-extern "C" long long rqlite_new_schema_version(sqlite3_stmt* statement);
-extern "C" int rqlite_ended_with_fail(sqlite3_stmt* statement);
-extern "C" long long rqlite_rows_to_drop(sqlite3_stmt* statement, const char* first_table);
 
 namespace rqlite::sqlite {
 

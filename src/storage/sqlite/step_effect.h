@@ -6,10 +6,7 @@
 #include <optional>
 #include <vector>
 
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" int rqlite_keeps_changes(sqlite3_stmt* statement);
-extern "C" int rqlite_savepoint_action(sqlite3_stmt* statement);
-extern "C" int rqlite_savepoints(sqlite3* database);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 

@@ -1,10 +1,8 @@
 #pragma once
 
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
-
-// In src/storage/sqlite/amalgamation/sqlite.c.
-extern "C" void rqlite_read_triggers(int reads);
 
 namespace rqlite::sqlite {
 

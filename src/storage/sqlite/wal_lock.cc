@@ -3,11 +3,7 @@
 #include <sqlite3.h>
 
 #include "common/base/check.h"
-
-// In src/storage/sqlite/amalgamation/wal_lock.c.
-extern "C" int rqlite_lock_wal(sqlite3* database);
-extern "C" void rqlite_unlock_wal(sqlite3* database);
-extern "C" void rqlite_restart_wal(sqlite3* database);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 

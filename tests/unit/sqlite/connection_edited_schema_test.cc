@@ -5,8 +5,7 @@
 #include <string>
 
 #include "fakes/temporary_folder.h"
-
-extern "C" void rqlite_hide_history(sqlite3* database, int hidden);
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

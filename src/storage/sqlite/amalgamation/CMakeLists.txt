@@ -62,9 +62,9 @@ string(SUBSTRING "${source}" ${begin} ${length} percentile)
 string(REPLACE "defined(SQLITE_ENABLE_PERCENTILE)" "1" percentile "${percentile}")
 file(CONFIGURE OUTPUT ${CMAKE_SOURCE_DIR}/build/sqlite/sqlite3_percentile.c CONTENT "${percentile}#endif\n" @ONLY)
 
-# The same compiler and flags in every preset: the compiler cache then needs one object for all, tests
-# run at a bearable speed, and sanitizers leave SQLite alone, whose unlocked reads of shared memory
-# they would report. -O3 and link-time optimisation make SQLite no faster, but slower to build.
+# Unless SQLite is checked, all presets have the same compiler and flags here. The compiler cache then needs one
+# object, tests run at a bearable speed, and the thread sanitizer does not report SQLite's unlocked reads of
+# shared memory. -O3 and link-time optimisation make SQLite no faster, but slower to build.
 set_directory_properties(PROPERTIES COMPILE_OPTIONS "" LINK_OPTIONS "")
 foreach(type DEBUG RELEASE RELWITHDEBINFO MINSIZEREL)
   set(CMAKE_C_FLAGS_${type} "")
@@ -73,7 +73,10 @@ add_library(sqlite3_objects OBJECT sqlite.c ${math_sources})
 set_target_properties(sqlite3_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_compile_options(sqlite3_objects PRIVATE
   ${RQLITE_PROFILE_OPTIONS} ${RQLITE_AS_ON_AMD64}
-  -w -O2 -g1 -ffp-contract=off -fno-semantic-interposition -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+  -O2 -g1 -ffp-contract=off -fno-semantic-interposition -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+# SQLite's own source counts as a system header, so the warnings are about the files of this folder.
+set_source_files_properties(sqlite.c PROPERTIES COMPILE_OPTIONS "-Wall;-Wextra;-Wshadow;-Wmissing-prototypes")
+set_source_files_properties(${math_sources} PROPERTIES COMPILE_OPTIONS -w)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   # Intel's Skylake family does not cache a decoded jump that touches a boundary of 32 bytes. Without this
   # option, the speed of a scan changes by several percent with the layout of the code.
@@ -92,10 +95,9 @@ target_link_libraries(sqlite3_library PRIVATE Threads::Threads ${CMAKE_DL_LIBS} 
 target_link_options(sqlite3 INTERFACE "LINKER:--export-dynamic-symbol=sqlite3_*")
 
 # Declares functions in sqlite3.h, too.
-target_compile_definitions(sqlite3 INTERFACE SQLITE_ENABLE_COLUMN_METADATA)
+target_compile_definitions(sqlite3 INTERFACE SQLITE_ENABLE_COLUMN_METADATA SQLITE_ENABLE_PREUPDATE_HOOK)
 target_compile_definitions(sqlite3_objects
   PRIVATE
-    NDEBUG
     SQLITE_ENABLE_COLUMN_METADATA  # names of a result's tables: `qualify` in queries
     # What SQL may use. Programs rely on it, so nothing is ever taken away here.
     SQLITE_ENABLE_DBSTAT_VTAB
@@ -130,3 +132,17 @@ target_compile_definitions(sqlite3_objects
     HAVE_PWRITE=1
     HAVE_STRCHRNUL=1
     HAVE_USLEEP=1)
+
+# Never for a release: assertions add steps to statements, so such a member would compute other results.
+if(RQLITE_CHECK_SQLITE)
+  set(sanitizers -fsanitize=address,undefined)
+  set_property(SOURCE sqlite.c APPEND PROPERTY COMPILE_OPTIONS -Werror -O1 ${sanitizers}
+    -fno-sanitize-recover=all -fno-omit-frame-pointer $<$<BOOL:${RQLITE_FUZZ}>:-fsanitize=fuzzer-no-link>
+    # SQLite calls destructors through pointers of another type.
+    -fno-sanitize=function)
+  # The sanitizer does not see the bounds of lookaside memory.
+  target_compile_definitions(sqlite3_objects PRIVATE SQLITE_DEBUG SQLITE_DEFAULT_LOOKASIDE=0,0)
+  target_link_options(sqlite3 INTERFACE ${sanitizers})
+else()
+  target_compile_definitions(sqlite3_objects PRIVATE NDEBUG)
+endif()

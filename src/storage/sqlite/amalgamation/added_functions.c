@@ -1,5 +1,4 @@
 // sqlite.c includes this file after SQLite's source. Any change of a charge needs a cluster level, as in meter.c.
-#include "added_functions.h"
 
 #define sqlite3VdbeFuncName(call) ((call)->pFunc->zName)
 #include "sqlite3_percentile.c"

@@ -5,7 +5,7 @@
 #include <math.h>  // whose functions sqlite3_patched.c gives other names
 #include <stdlib.h>
 
-#include "fields.h"
+#include "additions.h"
 
 // SQLite reports the same error when the system has no memory and when a statement asks for more than
 // it allows in one piece. Only the first depends on the host.

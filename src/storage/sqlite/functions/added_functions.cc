@@ -7,7 +7,7 @@
 #include <array>
 #include <string>
 
-#include "storage/sqlite/amalgamation/added_functions.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/functions/table_function.h"
 #include "storage/sqlite/functions/vector_functions.h"
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <string>
 
-#include "storage/sqlite/amalgamation/added_functions.h"
+#include "storage/sqlite/amalgamation/additions.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "common/sql/scanner.h"
-#include "storage/sqlite/amalgamation/added_functions.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/authorizer.h"
 #include "storage/sqlite/functions/table_function.h"
 #include "storage/sqlite/functions/vector_functions.h"
