@@ -12,7 +12,7 @@
 
 #include "common/base/log.h"
 #include "services/queue/write_queue.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::rqlited {
 

@@ -11,7 +11,7 @@
 #include "rqlited/options.h"
 #include "services/cdc/changes_of_members.h"
 #include "services/cdc/service.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::port {

@@ -18,7 +18,7 @@
 #include "common/net/header_fields.h"
 #include "rqlited/options.h"
 #include "storage/raft/types.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::replica {
 class Store;

@@ -40,7 +40,7 @@
 #include "rqlited/teardown.h"
 #include "rqlited/users_file.h"
 #include "services/queue/write_queue.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/extensions.h"
 

@@ -16,8 +16,8 @@
 #include "common/base/text_encoding.h"
 #include "rqlited/leader_news.h"
 #include "services/backup/succession.h"
-#include "storage/replica/last_members.h"
-#include "storage/replica/peers_recovery.h"
+#include "storage/replica/recovery/last_members.h"
+#include "storage/replica/recovery/peers_recovery.h"
 
 namespace rqlite::rqlited {
 namespace {

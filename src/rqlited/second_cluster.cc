@@ -9,7 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/leader_news.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {

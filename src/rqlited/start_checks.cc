@@ -11,8 +11,8 @@
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/pause.h"
 #include "rqlited/node_options.h"
-#include "storage/replica/last_members.h"
-#include "storage/replica/peers_recovery.h"
+#include "storage/replica/recovery/last_members.h"
+#include "storage/replica/recovery/peers_recovery.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::rqlited {

@@ -42,7 +42,7 @@
 #include "common/net/server.h"
 #include "services/requests/requests.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {

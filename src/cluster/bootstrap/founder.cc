@@ -11,8 +11,8 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/cluster_member.h"
+#include "storage/replica/members/identity.h"
 
 namespace rqlite::bootstrap {
 namespace {

@@ -11,7 +11,7 @@
 #include "common/base/status.h"
 #include "common/net/client.h"
 #include "storage/command/command.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 
 namespace rqlite::forwarding {
 

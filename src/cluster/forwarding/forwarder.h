@@ -14,7 +14,7 @@
 #include "common/base/result.h"
 #include "common/net/client.h"
 #include "storage/execution/query.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::forwarding {
 

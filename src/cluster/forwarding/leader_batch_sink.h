@@ -11,7 +11,7 @@
 #include "common/base/result.h"
 #include "common/base/unique_function.h"
 #include "common/net/client.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 #include "storage/replica/write.h"
 
 namespace rqlite::forwarding {

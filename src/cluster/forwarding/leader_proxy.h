@@ -19,7 +19,7 @@
 #include "common/base/scheduler.h"
 #include "storage/command/command.h"
 #include "storage/dedup/forwarded_writes.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 
 namespace rqlite::forwarding {
 

@@ -7,7 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "storage/raft/types.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 
 namespace rqlite::forwarding {
 

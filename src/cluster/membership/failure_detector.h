@@ -10,7 +10,7 @@
 
 #include "common/base/clock.h"
 #include "storage/raft/types.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::membership {
 

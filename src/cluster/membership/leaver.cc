@@ -9,7 +9,7 @@
 #include "common/base/json_text.h"
 #include "common/base/pause.h"
 #include "common/net/client.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::membership {
 namespace {

@@ -8,7 +8,7 @@
 #include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/net/header_fields.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 
 namespace rqlite::net {
 class Client;

@@ -16,7 +16,7 @@
 #include "common/base/pause.h"
 #include "common/base/thread.h"
 #include "common/net/client.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::membership {
 

@@ -10,9 +10,9 @@
 #include "common/base/clock.h"
 #include "common/base/pause.h"
 #include "storage/command/release.h"
-#include "storage/replica/cluster_view.h"
 #include "storage/replica/consensus.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/cluster_view.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::membership {
 

@@ -4,7 +4,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
-#include "storage/replica/peers_recovery.h"
+#include "storage/replica/recovery/peers_recovery.h"
 
 namespace rqlite::membership {
 

@@ -20,7 +20,7 @@
 #include "storage/command/release.h"
 #include "storage/raft/message.h"
 #include "storage/raft/transport.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::peer {
 

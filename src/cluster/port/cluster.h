@@ -33,8 +33,8 @@
 #include "common/net/client.h"
 #include "common/net/server.h"
 #include "storage/dedup/forwarded_writes.h"
-#include "storage/replica/cluster_view.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/cluster_view.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::replica {
 class Store;

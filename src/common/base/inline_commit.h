@@ -8,7 +8,7 @@ namespace rqlite {
 // Lets a network thread run Raft and SQLite itself, for which it would otherwise wake two other
 // threads. A wake-up takes longer than a short write. The connection of a client that writes alone
 // (net/connection.cc) offers itself to the driver (raft/driver_thread.cc) and the applier
-// (replica/apply_thread.cc):
+// (replica/apply/apply_thread.cc):
 //
 //   connection's thread                    Raft thread, apply thread
 //   | creates an InlineCommit              | asleep

@@ -12,7 +12,7 @@
 #include "common/net/client.h"
 #include "services/cdc/service.h"
 #include "services/cdc/transmitter.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::cdc {
 

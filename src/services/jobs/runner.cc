@@ -6,7 +6,7 @@
 
 #include "common/base/log.h"
 #include "services/requests/requests.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::jobs {
 

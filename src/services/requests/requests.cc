@@ -11,8 +11,8 @@
 #include "services/requests/run_here.h"
 #include "services/requests/statements.h"
 #include "storage/command/request.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::requests {
 namespace {

@@ -20,7 +20,7 @@
 #include "services/scrub/scrub_verdict.h"
 #include "storage/command/command.h"
 #include "storage/execution/scrub_reader.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::replica {
 class Store;

@@ -12,9 +12,9 @@
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
-#include "storage/replica/resources.h"
+#include "storage/replica/members/cluster_member.h"
+#include "storage/replica/propose/resources.h"
 
 namespace rqlite::transactions {
 namespace {

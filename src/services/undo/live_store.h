@@ -11,7 +11,7 @@
 #include "storage/command/user.h"
 #include "storage/execution/reader_pool.h"
 #include "storage/raft/types.h"
-#include "storage/replica/write_gate.h"
+#include "storage/replica/propose/write_gate.h"
 
 namespace rqlite::replica {
 class Store;

@@ -7,8 +7,8 @@
 #include "common/base/clock.h"
 #include "services/watch/service.h"
 #include "storage/raft/types.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::watch {
 

@@ -5,7 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/random.h"
-#include "storage/replica/last_write_before.h"
+#include "storage/replica/recovery/last_write_before.h"
 
 namespace rqlite::replica {
 namespace {

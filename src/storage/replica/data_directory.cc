@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "storage/command/command.h"
-#include "storage/replica/applied_index.h"
-#include "storage/replica/apply_thread.h"
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/apply/apply_thread.h"
 #include "storage/replica/consensus.h"
-#include "storage/replica/proposer.h"
+#include "storage/replica/members/cluster_view.h"
+#include "storage/replica/propose/proposer.h"
+#include "storage/replica/reads/applied_index.h"
 
 namespace rqlite::replica {
 

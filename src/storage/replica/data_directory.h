@@ -10,7 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/frozen_main.h"

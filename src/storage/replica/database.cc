@@ -1,13 +1,13 @@
 #include "storage/replica/database.h"
 
-#include "storage/replica/applier.h"
-#include "storage/replica/apply_thread.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/apply/applier.h"
+#include "storage/replica/apply/apply_thread.h"
+#include "storage/replica/apply/machine.h"
 #include "storage/replica/consensus.h"
-#include "storage/replica/machine.h"
-#include "storage/replica/proposer.h"
-#include "storage/replica/resource_gauge.h"
-#include "storage/replica/staleness.h"
+#include "storage/replica/members/cluster_member.h"
+#include "storage/replica/propose/proposer.h"
+#include "storage/replica/propose/resource_gauge.h"
+#include "storage/replica/reads/staleness.h"
 
 namespace rqlite::replica {
 

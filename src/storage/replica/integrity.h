@@ -8,10 +8,10 @@
 #include "storage/command/command.h"
 #include "storage/execution/scrub_reader.h"
 #include "storage/raft/types.h"
-#include "storage/replica/cluster_view.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/damage.h"
-#include "storage/replica/proposer.h"
+#include "storage/replica/members/cluster_view.h"
+#include "storage/replica/propose/proposer.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/snapshotter.h"
 

@@ -9,7 +9,7 @@
 #include "common/base/pause.h"
 #include "storage/command/command.h"
 #include "storage/raft/members.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 #include "storage/snapshot/direct_access.h"
 #include "storage/snapshot/recovery.h"

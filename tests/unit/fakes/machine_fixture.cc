@@ -9,7 +9,7 @@
 #include <map>
 
 #include "storage/raft/members.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/members/membership.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::replica {

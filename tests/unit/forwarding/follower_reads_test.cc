@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "fakes/fake_clock.h"
-#include "storage/replica/applied_index.h"
+#include "storage/replica/reads/applied_index.h"
 
 namespace rqlite::forwarding {
 namespace {

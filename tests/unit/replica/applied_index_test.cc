@@ -1,4 +1,4 @@
-#include "storage/replica/applied_index.h"
+#include "storage/replica/reads/applied_index.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/replica/applier.h"
+#include "storage/replica/apply/applier.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 
 #include "fakes/fake_clock.h"
 #include "fakes/machine_fixture.h"
-#include "storage/replica/apply_thread.h"
+#include "storage/replica/apply/apply_thread.h"
 
 namespace rqlite::replica {
 namespace {

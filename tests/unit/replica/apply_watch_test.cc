@@ -1,4 +1,4 @@
-#include "storage/replica/apply_watch.h"
+#include "storage/replica/apply/apply_watch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "storage/replica/cluster_view.h"
+#include "storage/replica/members/cluster_view.h"
 
 #include <gtest/gtest.h>
 

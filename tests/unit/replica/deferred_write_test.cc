@@ -1,4 +1,4 @@
-#include "storage/replica/deferred_write.h"
+#include "storage/replica/propose/deferred_write.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include "common/base/slot_file.h"
 #include "fakes/sim_file_system.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::replica {

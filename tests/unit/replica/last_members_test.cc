@@ -1,4 +1,4 @@
-#include "storage/replica/last_members.h"
+#include "storage/replica/recovery/last_members.h"
 
 #include <gtest/gtest.h>
 

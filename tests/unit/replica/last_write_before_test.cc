@@ -1,4 +1,4 @@
-#include "storage/replica/last_write_before.h"
+#include "storage/replica/recovery/last_write_before.h"
 
 #include <gtest/gtest.h>
 

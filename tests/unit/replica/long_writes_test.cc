@@ -1,4 +1,4 @@
-#include "storage/replica/long_writes.h"
+#include "storage/replica/propose/long_writes.h"
 
 #include <gtest/gtest.h>
 

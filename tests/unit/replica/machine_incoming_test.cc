@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "fakes/machine_fixture.h"
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 
 namespace rqlite::replica {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/replica/peers_recovery.h"
+#include "storage/replica/recovery/peers_recovery.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@
 #include "replica/promised_status.h"
 #include "storage/command/request.h"
 #include "storage/raft/members.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 #include "storage/snapshot/recovery.h"
 

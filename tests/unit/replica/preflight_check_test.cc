@@ -1,4 +1,4 @@
-#include "storage/replica/preflight_check.h"
+#include "storage/replica/propose/preflight_check.h"
 
 #include <gtest/gtest.h>
 

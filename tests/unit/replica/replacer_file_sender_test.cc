@@ -4,7 +4,7 @@
 
 #include "common/base/worker.h"
 #include "fakes/sim_file_system.h"
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 
 namespace rqlite::replica {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/replica/resources.h"
+#include "storage/replica/propose/resources.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/replica/skipped_requests.h"
+#include "storage/replica/recovery/skipped_requests.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/replica/staleness.h"
+#include "storage/replica/reads/staleness.h"
 
 #include <gtest/gtest.h>
 

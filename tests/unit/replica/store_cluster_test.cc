@@ -9,7 +9,7 @@
 #include "replica/promised_status.h"
 #include "replica/store_wire.h"
 #include "storage/command/request.h"
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 #include "storage/replica/store.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/entry_vfs.h"

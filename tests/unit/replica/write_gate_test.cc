@@ -1,4 +1,4 @@
-#include "storage/replica/write_gate.h"
+#include "storage/replica/propose/write_gate.h"
 
 #include <gtest/gtest.h>
 

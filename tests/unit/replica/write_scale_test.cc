@@ -1,4 +1,4 @@
-#include "storage/replica/write_scale.h"
+#include "storage/replica/apply/write_scale.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/replica/writer_time.h"
+#include "storage/replica/apply/writer_time.h"
 
 #include <gtest/gtest.h>
 

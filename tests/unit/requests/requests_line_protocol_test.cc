@@ -18,7 +18,7 @@
 #include "fakes/temporary_folder.h"
 #include "requests/line_protocol.h"
 #include "storage/command/request.h"
-#include "storage/replica/identity.h"
+#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 #include "storage/sqlite/maintenance.h"
 

@@ -7,7 +7,7 @@
 
 #include "common/base/slot_file.h"
 #include "fakes/sim_file_system.h"
-#include "storage/replica/peers_recovery.h"
+#include "storage/replica/recovery/peers_recovery.h"
 #include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::rqlited {

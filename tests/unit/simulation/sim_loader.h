@@ -7,7 +7,7 @@
 #include "common/base/file_system.h"
 #include "simulation/sim_world.h"
 #include "storage/command/command.h"
-#include "storage/replica/replacer.h"
+#include "storage/replica/propose/replacer.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/set_aside.h"
 

@@ -11,8 +11,8 @@
 #include "storage/command/request.h"
 #include "storage/raft/message.h"
 #include "storage/raft/segment_log.h"
-#include "storage/replica/machine.h"
-#include "storage/replica/membership.h"
+#include "storage/replica/apply/machine.h"
+#include "storage/replica/members/membership.h"
 
 namespace rqlite::simulation {
 namespace {

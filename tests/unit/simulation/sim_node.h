@@ -22,10 +22,10 @@
 #include "storage/execution/query.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/members.h"
-#include "storage/replica/deferred_write.h"
-#include "storage/replica/long_writes.h"
-#include "storage/replica/reads.h"
-#include "storage/replica/write_gate.h"
+#include "storage/replica/propose/deferred_write.h"
+#include "storage/replica/propose/long_writes.h"
+#include "storage/replica/propose/write_gate.h"
+#include "storage/replica/reads/reads.h"
 
 namespace rqlite::simulation {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "fakes/fake_clock.h"
-#include "storage/replica/applied_index.h"
+#include "storage/replica/reads/applied_index.h"
 #include "watch/read_all.h"
 
 namespace rqlite::watch {

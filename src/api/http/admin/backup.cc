@@ -10,9 +10,9 @@
 #include "common/base/gzip.h"
 #include "common/base/text.h"
 #include "common/net/connection_reply.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/dump.h"
 #include "storage/sqlite/maintenance.h"
 

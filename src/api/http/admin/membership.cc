@@ -21,7 +21,7 @@
 #include "common/json/json.h"
 #include "common/json/json_tree.h"
 #include "services/scrub/scrubber.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 

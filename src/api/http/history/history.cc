@@ -14,8 +14,8 @@
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "services/history/listing.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/data_directory.h"
+#include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/error_name.h"
 
 namespace rqlite::http {

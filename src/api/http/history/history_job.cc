@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "api/http/request_options.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

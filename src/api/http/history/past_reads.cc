@@ -9,8 +9,8 @@
 #include "api/http/history/history_job.h"
 #include "api/http/sql/query.h"
 #include "services/history/awaiting.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/connection.h"
 
 namespace rqlite::http {

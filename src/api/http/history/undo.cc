@@ -21,8 +21,8 @@
 #include "services/undo/live_store.h"
 #include "services/undo/recorded_past.h"
 #include "services/undo/undo.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

@@ -17,7 +17,7 @@
 #include "common/base/text.h"
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

@@ -11,8 +11,8 @@
 #include "services/requests/requests.h"
 #include "services/transactions/transactions.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 

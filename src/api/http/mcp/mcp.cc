@@ -16,7 +16,7 @@
 #include "api/mcp/protocol.h"
 #include "api/mcp/route_request.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/user_limits.h"
 
 namespace rqlite::http {

@@ -21,8 +21,8 @@
 #include "services/queue/resend.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

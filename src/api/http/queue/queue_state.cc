@@ -11,8 +11,8 @@
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "services/queue/write_queue.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 

@@ -11,7 +11,7 @@
 #include "cluster/port/cluster.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/database.h"
-#include "storage/replica/long_writes.h"
+#include "storage/replica/propose/long_writes.h"
 
 namespace rqlite::http {
 namespace {

@@ -11,7 +11,7 @@
 #include "cluster/port/cluster.h"
 #include "common/net/watch_client.h"
 #include "services/requests/statements.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

@@ -5,7 +5,7 @@
 #include "common/base/clock.h"
 #include "common/net/message.h"
 #include "storage/execution/query.h"
-#include "storage/replica/cluster_member.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 

@@ -13,8 +13,8 @@
 #include "cluster/port/cluster.h"
 #include "services/requests/requests.h"
 #include "storage/command/level.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

@@ -17,8 +17,8 @@
 #include "common/net/wrapped_reply.h"
 #include "services/watch/events.h"
 #include "services/watch/service.h"
-#include "storage/replica/cluster_member.h"
 #include "storage/replica/database.h"
+#include "storage/replica/members/cluster_member.h"
 
 namespace rqlite::http {
 namespace {

@@ -1,0 +1,393 @@
+#include "storage/replica/apply/machine.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/base/check.h"
+#include "storage/command/command.h"
+#include "storage/raft/members.h"
+#include "storage/replica/members/cluster_view.h"
+#include "storage/replica/members/membership.h"
+#include "storage/sqlite/change_capture.h"
+
+namespace rqlite::replica {
+namespace {
+
+// A round ends with the entry that takes it to this size. Its results are all in memory at once,
+// and may be many times larger.
+constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
+
+// A member keeps a run ahead only if its log still has space for the deciding entry.
+constexpr std::uint64_t kBytesForNextEntry = 1 << 20;
+
+constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";
+
+std::string name_of_entry(const raft::Committed& entry) {
+  return "entry " + entry.index.to_string() + " of the log";
+}
+
+}  // namespace
+
+Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
+                 snapshot::SetAside& set_aside, AppliedIndex& applied,
+                 dedup::ClientSessions& outcomes, const snapshot::SnapshotRecord& state,
+                 raft::RaftId self, Options options)
+    : writer_(writer),
+      snapshotter_(snapshotter),
+      applied_(applied),
+      set_aside_(set_aside),
+      outcomes_(outcomes),
+      options_(std::move(options)),
+      groups_(writer, outcomes, options_.groups),
+      deduplicator_(outcomes, self),
+      space_(writer, snapshotter, options_.measure, options_.small_wal_bytes),
+      incoming_(set_aside, state.state.incoming),
+      now_{state.index, state.term, state.conf_state, state.state, state.last_change},
+      last_command_(state.index.value()),
+      last_write_(state.index.value()),
+      last_change_(state.last_change.value()) {
+  space_.note_extent(now_.state.session.growth);
+  applied_.advance(now_.index);
+}
+
+Status Machine::apply(std::vector<raft::Committed> entries) {
+  CHECK(round_.entries.empty() && (todo_.empty() || open_entry()) && !entries.empty());
+  CHECK(entries.front().index == open_entry().value_or(now_.index).next());
+  std::ranges::move(entries, std::back_inserter(todo_));
+  return resume();
+}
+
+Status Machine::resume() {
+  while (true) {
+    if (!round_.entries.empty()) RETURN_IF_ERROR(run_round());
+    if (now_.state.level > command::kLevelMax) return make_way();
+    if (todo_.empty() || (open_entry() && !has_log_ended_)) return {};
+    if (!has_run_ahead()) RETURN_IF_ERROR(make_space());
+    RETURN_IF_ERROR(begin_round());
+  }
+}
+
+Status Machine::run_ahead(const std::function<bool()>& must_stop) {
+  if (!open_entry() || std::exchange(open_->has_begun, true)) return {};
+  const raft::Committed& entry = todo_.front();
+  const Result<std::optional<command::Command>> command = decode(entry);
+  if (!command.ok()) return command.error();
+  auto* const proposal = static_cast<WriteProposal*>(entry.proposal.get());
+  OpenWrite* const leader = proposal == nullptr ? nullptr : proposal->as_open();
+  if (leader != nullptr) leader->began(entry.index);
+  Result<execution::RunAhead> run = execution::RunAhead();
+  if (!deduplicator_.has_applied(**command)) {
+    const TimePoint began = writer_.clock().now();
+    writer_time_.turn_to(WriterTime::Work::kOther, began);
+    open_->wal_bytes_before = snapshotter_.wal_bytes_now();
+    open_->commits_before = writer_.commits();
+    run = groups_.run_ahead(**command, wants_effects(), [&] {
+      return must_stop() || (leader != nullptr && !leader->goes_on());
+    });
+    open_->took = writer_.clock().now() - began;
+  }
+  if (!run.ok()) return {Code::kFailed, name_of_entry(entry) + ": " + run.error().text()};
+  if (leader != nullptr) leader->ran(*run);
+  const bool has_free_space =
+      !options_.measure || options_.measure().free_bytes >= kBytesForNextEntry;
+  return has_free_space ? Status() : undo_run_ahead();
+}
+
+Status Machine::end_log() {
+  has_log_ended_ = true;
+  return resume();
+}
+
+Status Machine::begin_round() {
+  using Work = execution::GroupApply::Work;
+  round_.admissions.clear();
+  round_.entries.reserve(todo_.size());  // decoded commands are views into it
+  round_.bytes = 0;
+  std::vector<Work> work;
+  work.reserve(todo_.size());
+  Result<std::optional<Work>> first = take_entry();
+  if (!first.ok()) return first.error();
+  if (!*first) {
+    open_ = {todo_.front().index};
+    applied_.note_open(open_->index);
+    return {};
+  }
+  work.push_back(std::move(**first));
+  groups_.start(std::move(work), wants_effects(), [this]() -> std::optional<Work> {
+    if (todo_.empty() || is_round_full()) return std::nullopt;
+    return std::move(*take_entry());
+  });
+  return {};
+}
+
+bool Machine::is_round_full() const {
+  return round_.is_closed || round_.bytes >= kRoundEndsAtBytes ||
+         groups_.written_bytes_max() > space_.wal_bytes_max();
+}
+
+Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
+  std::optional<execution::GroupApply::Work> work;
+  const raft::Committed& entry = round_.entries.emplace_back(std::move(todo_.front()));
+  Result<std::optional<command::Command>> decoded = decode(entry);
+  const bool is_open = decoded.ok() && *decoded && (*decoded)->header.is_open;
+  const bool must_wait = round_.entries.size() > 1
+                             ? !decoded.ok() || is_open || (*decoded && begins_round(**decoded))
+                             : is_open && todo_.size() == 1 && !has_log_ended_;
+  if (must_wait) {
+    todo_.front() = std::move(round_.entries.back());
+    round_.entries.pop_back();
+    return work;
+  }
+  todo_.pop_front();
+  if (!decoded.ok()) return decoded.error();
+  round_.bytes += entry.payload().size();
+  work.emplace();
+  if (std::optional<command::Command>& command = *decoded) {
+    round_.appended_at = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
+    round_.task = command->task;
+    const auto kind = command->place ? WriterTime::Work::kBatch : WriterTime::Work::kOther;
+    if (std::exchange(round_.work, kind) != kind) writer_time_.turn_to(kind, writer_.clock().now());
+    round_.admissions.push_back(admit(*command, entry.index));
+    work->command = std::move(*command);
+  } else {
+    round_.admissions.emplace_back();
+  }
+  round_.is_closed = is_open || entry.kind == raft::EntryKind::kChange || work->command.has_task();
+  return work;
+}
+
+Result<std::optional<command::Command>> Machine::decode(const raft::Committed& entry) const {
+  const auto unknown = [&entry](const char* what) {
+    return Status(Code::kFailed,
+                  name_of_entry(entry) + what + ": start the one that wrote it. Nothing is lost");
+  };
+  if (entry.kind == raft::EntryKind::kChange && !entry.context.empty() &&
+      !decode_membership_change(entry.context)) {
+    return unknown(" changes the members in a way that this release does not know");
+  }
+  std::optional<command::Command> command;
+  if (entry.kind != raft::EntryKind::kNormal || entry.payload().empty()) return command;
+  command = command::decode_command(entry.payload());
+  if (!command) return unknown(" is not a command that this release knows");
+  command->header.index = entry.index.value();
+  RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
+  if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
+      raise != nullptr && raise->level > options_.level_max) {
+    return Status(Code::kFailed,
+                  command::needs_later_release(name_of_entry(entry), raise->level, raise->release));
+  }
+  return command;
+}
+
+const char* Machine::refusal_of(const command::Command& command) const {
+  if (now_.state.awaits_backup && !command.requests.empty()) return kAwaitsBackup;
+  if (!command.header.is_open) return nullptr;
+  const bool is_kept = !todo_.empty() && todo_.front().kind == raft::EntryKind::kNormal &&
+                       command::keeps(todo_.front().payload(), command.header.index);
+  return is_kept ? nullptr : kNotKept;
+}
+
+Machine::Admission Machine::admit(command::Command& command, raft::Index index) {
+  Admission admission;
+  admission.is_command = true;
+  admission.refusal = refusal_of(command);
+  if (admission.refusal != nullptr) {
+    // It uses up neither its place in a queue's stream nor its number, so it can come again.
+    command.requests.clear();
+    command.place.reset();
+    command.origin.reset();
+  }
+  admission.ticket = deduplicator_.admit(command, index, now_.state);
+  admission.may_write = traits_of(command.task).may_write || !command.requests.empty();
+  return admission;
+}
+
+bool Machine::begins_round(const command::Command& command) const {
+  if (command.has_task()) return traits_of(command.task).begins_round;
+  return command.origin && outcomes_.forwarded().begins_epoch(*command.origin);
+}
+
+Status Machine::run_round() {
+  RETURN_IF_ERROR(change_files());
+  TimePoint began = writer_.clock().now();
+  std::uint64_t wal_before = snapshotter_.wal_bytes_now();
+  std::uint64_t commits_before = writer_.commits();
+  if (const std::optional<OpenEntry> open = std::exchange(open_, std::nullopt); has_run_ahead()) {
+    began -= open->took;
+    wal_before = open->wal_bytes_before;
+    commits_before = open->commits_before;
+  }
+  const Status status = groups_.run();
+  round_.has_committed |= writer_.commits() != commits_before;
+  writer_time_.turn_to(round_.work = WriterTime::Work::kNone, writer_.clock().now());
+  if (!status.ok()) return stopped(status);
+  RETURN_IF_ERROR(pass_changes());
+  const std::uint64_t wal = snapshotter_.wal_bytes_now();
+  // A WAL that is smaller now has restarted.
+  finish_round(writer_.clock().now() - began, wal < wal_before ? wal : wal - wal_before);
+  space_.rescale();
+  return {};
+}
+
+Status Machine::stopped(const Status& status) const {
+  if (groups_.can_retry()) return status.with_context("entry " + now_.index.next().to_string());
+  return {Code::kFailed,
+          status.text() + ". A restart applies the log again from the last snapshot"};
+}
+
+Status Machine::make_way() {
+  RETURN_IF_ERROR(snapshotter_.take_now(now_));
+  return superseded_at(now_.state.level);
+}
+
+Status Machine::superseded_at(std::uint32_t level) const {
+  if (options_.on_other_level) options_.on_other_level(level);
+  return {Code::kSuperseded, "the cluster has level " + std::to_string(level)};
+}
+
+Status Machine::poll_snapshots() {
+  space_.rescale();
+  RETURN_IF_ERROR(snapshotter_.poll(now_));
+  // A snapshot in progress may still need a file.
+  if (snapshotter_.is_idle()) {
+    set_aside_.remove_old(snapshotter_.last().state.incoming, now_.state.incoming);
+  }
+  return {};
+}
+
+Status Machine::pass_changes() {
+  if (options_.changes == nullptr) return {};
+  std::vector<EntryChanges> changes;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < round_.entries.size(); i++) {
+    const execution::GroupApply::Work& work = groups_.work()[i];
+    std::uint64_t rows_before = 0;
+    for (std::size_t at = work.changes_begin; at < work.changes_end;) {
+      Result<Bytes> rows =
+          writer_.capture()->take_rows(at, work.changes_end, options_.changes_bytes_max);
+      if (!rows.ok()) return rows.error();
+      const bool continues = at < work.changes_end;
+      const std::uint64_t first = rows_before;
+      if (continues) rows_before += sqlite::count_rows(*rows);
+      bytes += rows->size();
+      changes.push_back({round_.entries[i].index, std::move(*rows), first, continues});
+      if (bytes < options_.changes_bytes_max) continue;
+      const raft::Index whole(round_.entries[i].index.value() - (continues ? 1 : 0));
+      RETURN_IF_ERROR(options_.changes->add(changes, whole));
+      changes.clear();
+      bytes = 0;
+    }
+  }
+  return options_.changes->add(changes, round_.entries.back().index);
+}
+
+void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
+  std::vector<execution::GroupApply::Work> work = groups_.take();
+  std::vector<raft::Committed> entries = std::exchange(round_.entries, {});
+  std::uint64_t last_command = last_command_;
+  std::uint64_t last_write = last_write_;
+  for (std::size_t i = 0; i < entries.size(); i++) {
+    if (entries[i].kind == raft::EntryKind::kChange) apply_change(entries[i]);
+    Admission& admission = round_.admissions[i];
+    deduplicator_.record(entries[i], admission.ticket, work[i]);
+    if (admission.is_command) last_command = entries[i].index.value();
+    if (admission.may_write) last_write = entries[i].index.value();
+  }
+  if (std::exchange(round_.has_committed, false)) last_change_ = last_write;
+  now_.index = entries.back().index;
+  now_.term = entries.back().term;
+  now_.state.session = writer_.state();
+  space_.note_extent(now_.state.session.growth);
+  incoming_.passed(now_.term);
+  now_.state.incoming = incoming_.file();
+  finish_task();
+  now_.last_change = last_change();
+  if (std::exchange(round_.got_backup, false)) {
+    now_.state.awaits_backup = false;
+    if (options_.on_members) options_.on_members(now_);
+  }
+  appended_at_ = round_.appended_at;
+  snapshotter_.note_applied(round_.bytes, took);
+  space_.note_round({round_.bytes, wal_bytes, took});
+  if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
+  if (options_.on_batch) options_.on_batch();
+  // Release readers first, so that a client that is told of its write can read it.
+  applied_.advance(now_.index);
+  last_command_ = last_command;
+  last_write_ = last_write;
+  answer_writers(entries, work);
+}
+
+void Machine::answer_writers(std::vector<raft::Committed>& entries,
+                             std::vector<execution::GroupApply::Work>& work) {
+  // Members without the proposal must forget the refusal, too, or a later write would get it.
+  const std::string refusal = std::exchange(round_.refusal, {});
+  if (!refusal.empty() && entries.front().proposal) {
+    entries.front().proposal->failed({Code::kUnavailable, refusal});
+  }
+  for (std::size_t i = 0; i < entries.size(); i++) {
+    if (round_.admissions[i].refusal == nullptr) {
+      deduplicator_.answer(entries[i], round_.admissions[i].ticket, work[i]);
+    } else if (entries[i].proposal) {
+      entries[i].proposal->failed({Code::kUnavailable, round_.admissions[i].refusal});
+    }
+  }
+}
+
+void Machine::apply_change(const raft::Committed& entry) {
+  now_.conf_state = entry.conf_state;
+  if (std::optional<MembershipChange> change = decode_membership_change(entry.context)) {
+    now_.state.members.insert_or_assign(change->raft_id, std::move(change->member));
+  }
+  retire_members(now_.state, raft::decode_members(entry.conf_state));
+  outcomes_.members_changed(known_nodes(now_.state));
+  if (options_.on_members) options_.on_members(now_);
+}
+
+Status Machine::install(const snapshot::ReceivedSnapshot& received) {
+  const std::uint32_t level = received.record.state.level;
+  if (level < options_.level_min) return superseded_at(level);
+  for_each_waiting([](raft::Proposal& each) {
+    each.failed({Code::kUnknown, "leadership lost while committing log"});
+  });
+  RETURN_IF_ERROR(undo_run_ahead());
+  round_.entries.clear();
+  todo_.clear();
+  open_.reset();
+  round_.task = {};
+  round_.refusal.clear();
+  round_.got_backup = false;
+  incoming_.drop();
+  groups_.abandon();
+  if (received.incoming) {
+    RETURN_IF_ERROR(set_aside_.adopt(*received.incoming, received.record.state.incoming->file));
+  }
+  RETURN_IF_ERROR(snapshotter_.install(received));
+  incoming_.go_on_with(snapshotter_.last().state.incoming);
+  if (options_.changes != nullptr)
+    RETURN_IF_ERROR(options_.changes->skip(snapshotter_.last().index));
+  const snapshot::SnapshotRecord& record = snapshotter_.last();
+  now_ = {record.index, record.term, record.conf_state, record.state, record.last_change};
+  last_change_ = record.last_change.value();
+  if (options_.on_members) options_.on_members(now_);
+  applied_.advance(now_.index);
+  last_command_ = last_write_ = now_.index.value();
+  space_.note_extent(now_.state.session.growth);
+  return level > command::kLevelMax ? superseded_at(level) : Status();
+}
+
+void Machine::tell_not_applied_yet(const std::string& why) {
+  for_each_waiting([&why](raft::Proposal& each) { each.not_applied_yet(why); });
+}
+
+void Machine::for_each_waiting(const std::function<void(raft::Proposal&)>& tell) {
+  for (raft::Committed& entry : round_.entries) {
+    if (entry.proposal) tell(*entry.proposal);
+  }
+  for (raft::Committed& entry : todo_) {
+    if (entry.proposal) tell(*entry.proposal);
+  }
+}
+
+}  // namespace rqlite::replica

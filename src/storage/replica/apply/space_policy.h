@@ -1,0 +1,91 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "common/base/clock.h"
+#include "common/base/mutex.h"
+#include "storage/execution/writer.h"
+#include "storage/replica/apply/write_scale.h"
+#include "storage/replica/propose/resources.h"
+#include "storage/snapshot/snapshotter.h"
+
+namespace rqlite::replica {
+
+// Fits the WAL, the writer's cache and the queue's batches to this node's free space and load.
+//
+// On a nearly full disk it keeps the WAL small. Under a heavy load it lets the WAL and the
+// batches grow, as WriteScale says. The cache keeps its memory only while the writer is busy. No
+// result of a write depends on it, so members may decide differently.
+//
+// Threads: that of the Machine, unless a method says otherwise.
+class SpacePolicy {
+ public:
+  // The sizes at the end of an apply round.
+  struct Extent {
+    std::int64_t growth = 0;  // see execution::SessionState
+    std::uint64_t wal_bytes = 0;
+    std::uint64_t database_bytes = 0;  // may be 0 if the main file has all of it
+    std::uint64_t free_page_bytes = 0;
+  };
+
+  // The references must outlive *this. Machine::Options explains `measure` and `small_wal_bytes`.
+  SpacePolicy(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
+              std::function<Resources()> measure, std::uint64_t small_wal_bytes)
+      : writer_(writer),
+        snapshotter_(snapshotter),
+        measure_(std::move(measure)),
+        small_wal_bytes_(small_wal_bytes) {}
+
+  // The size from which the WAL is emptied between two apply rounds.
+  [[nodiscard]] std::uint64_t wal_bytes_max() const;
+  // Checkpoints a large WAL if disk space is short. Each entry fits alone, but the WAL frames of
+  // several could still fill the disk. Call it between two apply rounds.
+  Status make_space(const snapshot::AppliedState& applied);
+
+  // Resources::is_disk_full(), as make_space() has last found it. From any thread.
+  [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
+
+  void note_round(const WriteScale::Batch& round) {
+    scale_.note(round);
+    unmeasured_bytes_ += round.wal_bytes;
+    busy_time_ += round.took;
+  }
+  // Adapts the sizes to the load, and passes them to the writer and the snapshotter.
+  void rescale();
+  // See WriteScale::Sizes. From any thread.
+  [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
+
+  void note_extent(std::int64_t growth) EXCLUDES(mutex_);
+  // What note_extent() has last found. From any thread.
+  [[nodiscard]] Extent extent() EXCLUDES(mutex_);
+
+ private:
+  void measure(TimePoint now);
+  void release_idle_cache(TimePoint now);
+
+  execution::Writer& writer_;
+  snapshot::Snapshotter& snapshotter_;
+  const std::function<Resources()> measure_;
+  const std::uint64_t small_wal_bytes_;
+
+  Resources resources_;
+  TimePoint measure_at_;
+  std::atomic<bool> is_disk_full_{false};
+  TimePoint warn_at_;                   // of short space
+  std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
+  WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
+  std::atomic<std::size_t> batch_bytes_wanted_{0};
+  TimePoint period_ends_;
+  Nanos busy_time_{0};  // of the apply rounds in this period
+  Nanos busy_time_since_release_{0};
+
+  Mutex mutex_;
+  Extent extent_ GUARDED_BY(mutex_);
+};
+
+}  // namespace rqlite::replica

@@ -1,0 +1,95 @@
+#include "storage/replica/members/cluster_member.h"
+
+#include <algorithm>
+
+#include "common/base/check.h"
+#include "common/base/log.h"
+#include "storage/command/command.h"
+#include "storage/command/level.h"
+#include "storage/raft/members.h"
+#include "storage/raft/message.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/inbox.h"
+#include "storage/replica/members/identity.h"
+#include "storage/replica/propose/proposer.h"
+#include "storage/replica/propose/write_proposal.h"
+
+namespace rqlite::replica {
+
+raft::RaftId ClusterMember::leader_id() { return parts_.consensus.status().leader; }
+
+std::string ClusterMember::node_id() {
+  const Membership members = membership();
+  const Membership::Entry* self = members.find(raft_id_);
+  return self == nullptr ? node_id_ : self->member.node_id;
+}
+
+void ClusterMember::found(const std::string& cluster_id,
+                          const std::map<raft::RaftId, snapshot::Member>& members, bool begins,
+                          bool awaits_backup, std::uint32_t level) {
+  CHECK(members.contains(raft_id_));
+  snapshot::SnapshotRecord record = bootstrap_record(cluster_id, members);
+  // All nodes that can read an attempt with a backup support the second level.
+  record.state.level = awaits_backup ? std::max(level, command::kSecondLevel) : level;
+  record.state.awaits_backup = awaits_backup;
+  // Nodes with earlier releases must bootstrap with the same record. With them, raise_level() adds
+  // later that the cluster is new.
+  if (command::has_history(level)) {
+    record.state.has_history_by_default = true;
+  } else if (const Status noted =
+                 parts_.files.replace_file(parts_.paths.bootstrapped(), cluster_id);
+             !noted.ok()) {
+    warn("store", "this cluster may keep history only with the flag -history: {}", noted.text());
+  }
+  // The message has no sender, and the node's current term: another node may have started an
+  // election already, and have this node's vote.
+  parts_.inbox.begin_with(
+      {record, {}, std::nullopt},
+      [this, record](raft::Term now) {
+        return raft::snapshot_message(
+            raft::RaftId(), raft_id_, std::max(now, record.term),
+            {record.index, record.term, record.conf_state, encode_snapshot_record(record)});
+      },
+      [this, begins](bool begun) {
+        if (begun && begins) parts_.consensus.campaign();
+      });
+}
+
+void ClusterMember::change_members(raft::ChangeKind kind, const MembershipChange& change,
+                                   Done done) {
+  if (parts_.proposer.long_writes().has_open_write()) {
+    return done({Code::kUnavailable, "a long write runs: try again when it has ended"});
+  }
+  Bytes context = kind == raft::ChangeKind::kRemove ? Bytes() : encode_membership_change(change);
+  parts_.consensus.propose_change(
+      kind, change.raft_id, std::move(context),
+      std::make_unique<WriteProposal>(Bytes(), on_done(std::move(done))));
+}
+
+void ClusterMember::raise_level(std::uint32_t level, const std::string& release,
+                                std::unique_ptr<WriteCallback> callback) {
+  // Members of the first level do not know that field.
+  const bool needs_secret = command::has_cluster_secret(level) && !parts_.view.has_secret();
+  command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
+  if (level == command::kFourthLevel) {
+    const Result<Bytes> bootstrapped = parts_.files.read_file(parts_.paths.bootstrapped());
+    raise.is_new_cluster = bootstrapped.ok() && *bootstrapped == cluster_id();
+  }
+  parts_.proposer.put(raise, std::move(callback));
+}
+
+snapshot::SnapshotRecord bootstrap_record(const std::string& cluster_id,
+                                          std::map<raft::RaftId, snapshot::Member> members) {
+  // The initial members take the log's first index, as if a snapshot had brought them.
+  snapshot::SnapshotRecord record;
+  record.index = raft::Index(1);
+  record.term = raft::Term(1);
+  raft::Members parts;
+  for (const auto& [id, member] : members) parts.voters.push_back(id);
+  record.conf_state = raft::encode_members(parts);
+  record.state.cluster_id = cluster_id;
+  record.state.members = std::move(members);
+  return record;
+}
+
+}  // namespace rqlite::replica
