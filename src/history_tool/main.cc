@@ -16,7 +16,7 @@
 #include "history_tool/screen.h"
 #include "history_tool/storage_commands.h"
 #include "history_tool/version.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::history_tool {

@@ -19,7 +19,7 @@
 #include "services/backup/object_names.h"
 #include "services/backup/restore.h"
 #include "services/backup/storage_pool.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::history_tool {
 namespace {

@@ -12,7 +12,7 @@
 #include "common/base/file_system.h"
 #include "common/json/config.h"
 #include "history_tool/version.h"
-#include "storage/sqlite/extension_folder.h"
+#include "storage/sqlite/files/extension_folder.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::history_tool {

@@ -14,7 +14,7 @@
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::rqlited {
 namespace {

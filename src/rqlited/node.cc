@@ -25,8 +25,8 @@
 #include "storage/replica/members/identity.h"
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/store.h"
-#include "storage/sqlite/entry_vfs.h"
-#include "storage/sqlite/extension_folder.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/files/extension_folder.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {

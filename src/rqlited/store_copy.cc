@@ -9,7 +9,7 @@
 #include "common/base/pause.h"
 #include "common/base/thread.h"
 #include "storage/replica/store.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {

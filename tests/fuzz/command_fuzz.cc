@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "storage/command/command.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const rqlite::BytesView bytes(reinterpret_cast<const char*>(data), size);

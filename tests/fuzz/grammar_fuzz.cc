@@ -8,7 +8,7 @@
 #include "common/sql/nesting.h"
 #include "common/sql/statements.h"
 #include "storage/command/session.h"
-#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/text/grammar.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

@@ -9,7 +9,7 @@
 
 #include "common/base/check.h"
 #include "services/history/listing.h"
-#include "storage/sqlite/taken_ids.h"
+#include "storage/sqlite/changes/taken_ids.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite;

@@ -6,7 +6,7 @@
 
 #include "common/base/check.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/limited_change.h"
+#include "storage/sqlite/text/limited_change.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

@@ -5,7 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/sql/statements.h"
-#include "storage/sqlite/script.h"
+#include "storage/sqlite/text/script.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

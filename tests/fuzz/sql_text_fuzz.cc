@@ -4,7 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/sql/shape.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace rqlite::sqlite;

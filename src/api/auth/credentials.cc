@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "api/auth/bcrypt.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::auth {
 namespace {

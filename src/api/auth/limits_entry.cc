@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "common/base/text.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::auth {
 namespace {

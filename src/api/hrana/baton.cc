@@ -8,7 +8,7 @@
 #include "common/base/text.h"
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::hrana {
 namespace {

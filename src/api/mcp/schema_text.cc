@@ -8,7 +8,7 @@
 
 #include "api/mcp/route_response.h"
 #include "common/json/json_tree.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::mcp {
 

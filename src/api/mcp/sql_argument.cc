@@ -12,7 +12,7 @@
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "common/sql/statements.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::mcp {
 

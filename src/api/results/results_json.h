@@ -10,7 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/base/status.h"
 #include "storage/command/result.h"
-#include "storage/sqlite/change_counts.h"
+#include "storage/sqlite/changes/change_counts.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/statement.h"
 

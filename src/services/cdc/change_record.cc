@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 namespace rqlite::cdc {
 namespace {

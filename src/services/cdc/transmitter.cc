@@ -6,7 +6,7 @@
 
 #include "common/base/json_text.h"
 #include "common/base/log.h"
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 namespace rqlite::cdc {
 namespace {

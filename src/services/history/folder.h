@@ -15,7 +15,7 @@
 #include "services/history/stored_intervals.h"
 #include "services/history/tail.h"
 #include "storage/snapshot/database_files.h"
-#include "storage/sqlite/wal_pages.h"
+#include "storage/sqlite/files/wal_pages.h"
 
 namespace rqlite::history {
 

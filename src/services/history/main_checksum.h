@@ -10,7 +10,7 @@
 #include "common/base/bytes.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"
-#include "storage/sqlite/wal_pages.h"
+#include "storage/sqlite/files/wal_pages.h"
 
 namespace rqlite::history {
 

@@ -17,7 +17,7 @@
 #include "storage/execution/group_apply.h"
 #include "storage/execution/writer.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::history {
 

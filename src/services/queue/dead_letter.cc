@@ -10,7 +10,7 @@
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "storage/command/request.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::queue {
 namespace {

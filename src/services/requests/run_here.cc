@@ -9,7 +9,7 @@
 #include "storage/command/request.h"
 #include "storage/execution/statement_runner.h"
 #include "storage/replica/database.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::requests {
 namespace {

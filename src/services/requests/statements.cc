@@ -11,8 +11,8 @@
 #include "common/base/result.h"
 #include "common/sql/outline.h"
 #include "common/sql/shape.h"
-#include "storage/sqlite/copy_target.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/files/copy_target.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::requests {
 namespace {

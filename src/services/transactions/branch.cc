@@ -18,7 +18,7 @@
 #include "services/transactions/memory_scope.h"
 #include "storage/execution/replay.h"
 #include "storage/execution/request_runner.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::transactions {
 namespace {

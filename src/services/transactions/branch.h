@@ -23,7 +23,7 @@
 #include "storage/execution/user_scope.h"
 #include "storage/execution/writer.h"
 #include "storage/snapshot/past.h"
-#include "storage/sqlite/branch_vfs.h"
+#include "storage/sqlite/files/branch_vfs.h"
 #include "storage/sqlite/rowids.h"
 
 namespace rqlite::transactions {

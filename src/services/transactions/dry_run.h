@@ -9,7 +9,7 @@
 #include "storage/command/result.h"
 #include "storage/execution/query.h"
 #include "storage/raft/types.h"
-#include "storage/sqlite/change_report.h"
+#include "storage/sqlite/changes/change_report.h"
 
 namespace rqlite::transactions {
 

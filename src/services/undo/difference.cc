@@ -10,7 +10,7 @@
 #include "common/sql/scanner.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/terms.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {

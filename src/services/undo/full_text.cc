@@ -8,7 +8,7 @@
 #include "common/sql/scanner.h"
 #include "services/undo/terms.h"
 #include "services/undo/trigger_text.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {

@@ -12,7 +12,7 @@
 #include "services/history/entry.h"
 #include "services/undo/id_columns.h"
 #include "services/undo/terms.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {

@@ -9,7 +9,7 @@
 #include "services/history/point.h"
 #include "services/undo/past.h"
 #include "services/undo/state.h"
-#include "storage/sqlite/taken_ids.h"
+#include "storage/sqlite/changes/taken_ids.h"
 
 namespace rqlite::undo {
 

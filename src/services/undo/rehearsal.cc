@@ -14,7 +14,7 @@
 #include "services/undo/rules.h"
 #include "services/undo/transaction.h"
 #include "services/undo/trigger_text.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {

@@ -7,7 +7,7 @@
 #include "common/base/result.h"
 #include "services/undo/live.h"
 #include "services/undo/plan.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 

@@ -10,7 +10,7 @@
 #include "common/sql/scanner.h"
 #include "services/undo/full_text.h"
 #include "services/undo/row_statements.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 namespace {

@@ -16,7 +16,7 @@
 #include "services/undo/plan.h"
 #include "services/undo/report.h"
 #include "services/undo/rules.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::undo {
 

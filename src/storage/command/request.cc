@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::command {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
-#include "storage/sqlite/change_report.h"
+#include "storage/sqlite/changes/change_report.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/statement.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "common/base/bytes.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::command {
 

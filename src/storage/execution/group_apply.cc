@@ -6,7 +6,7 @@
 #include "common/base/log.h"
 #include "common/sql/shape.h"
 #include "storage/command/effect.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::execution {
 namespace {

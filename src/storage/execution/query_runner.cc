@@ -14,8 +14,8 @@
 #include "storage/execution/tool_scope.h"
 #include "storage/execution/user_scope.h"
 #include "storage/sqlite/allocation_guard.h"
-#include "storage/sqlite/sql_text.h"
-#include "storage/sqlite/trigger_scope.h"
+#include "storage/sqlite/rights/trigger_scope.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::execution {
 

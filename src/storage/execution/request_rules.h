@@ -6,7 +6,7 @@
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/sqlite/error.h"
-#include "storage/sqlite/missing_extension.h"
+#include "storage/sqlite/text/missing_extension.h"
 
 namespace rqlite::execution {
 

@@ -9,7 +9,7 @@
 #include "storage/execution/replay.h"
 #include "storage/execution/tool_scope.h"
 #include "storage/execution/user_scope.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::execution {
 

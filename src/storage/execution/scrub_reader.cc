@@ -16,7 +16,7 @@
 #include "common/base/thread.h"
 #include "common/sql/scanner.h"
 #include "storage/command/result.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::execution {
 namespace {

@@ -18,7 +18,7 @@
 #include "storage/execution/incremental_vacuum.h"
 #include "storage/execution/query_runner.h"
 #include "storage/sqlite/allocation_guard.h"
-#include "storage/sqlite/copy_target.h"
+#include "storage/sqlite/files/copy_target.h"
 
 namespace rqlite::execution {
 

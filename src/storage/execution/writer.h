@@ -14,8 +14,8 @@
 #include "storage/execution/running_request.h"
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
-#include "storage/sqlite/pending_commits.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/files/pending_commits.h"
 #include "storage/sqlite/statement_cache.h"
 
 namespace rqlite::execution {

@@ -11,7 +11,7 @@
 #include "storage/snapshot/recovery.h"
 #include "storage/snapshot/wal_drain.h"
 #include "storage/snapshot/wal_format.h"
-#include "storage/sqlite/wal_lock.h"
+#include "storage/sqlite/files/wal_lock.h"
 
 namespace rqlite::snapshot {
 namespace {

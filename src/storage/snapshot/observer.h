@@ -10,7 +10,7 @@
 #include "common/base/file_system.h"
 #include "storage/execution/group_apply.h"
 #include "storage/snapshot/snapshot_record.h"
-#include "storage/sqlite/wal_pages.h"
+#include "storage/sqlite/files/wal_pages.h"
 
 namespace rqlite::snapshot {
 

@@ -9,7 +9,7 @@
 #include "storage/execution/writer.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::snapshot {
 

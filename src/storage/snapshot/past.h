@@ -14,9 +14,9 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "storage/raft/types.h"
-#include "storage/sqlite/branch_vfs.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/branch_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::snapshot {
 

@@ -8,8 +8,8 @@
 #include "storage/snapshot/wal_drain.h"
 #include "storage/snapshot/wal_format.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::snapshot {
 namespace {

@@ -12,7 +12,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/sqlite/extensions.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::snapshot {
 

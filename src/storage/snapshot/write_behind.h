@@ -5,7 +5,7 @@
 
 #include "common/base/file_system.h"
 #include "common/base/worker.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::snapshot {
 

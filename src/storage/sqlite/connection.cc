@@ -11,14 +11,14 @@
 #include "common/base/memory_limit.h"
 #include "common/base/text.h"
 #include "common/sql/shape.h"
-#include "storage/sqlite/access_check.h"
 #include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/amalgamation/rights.h"
-#include "storage/sqlite/entry_vfs.h"
-#include "storage/sqlite/limited_change.h"
+#include "storage/sqlite/changes/step_effect.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/rights/access_check.h"
 #include "storage/sqlite/scoped_flag.h"
-#include "storage/sqlite/sql_text.h"
-#include "storage/sqlite/step_effect.h"
+#include "storage/sqlite/text/limited_change.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::sqlite {
 namespace {

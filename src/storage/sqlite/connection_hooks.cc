@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "storage/sqlite/amalgamation/additions.h"
+#include "storage/sqlite/changes/dropped_rows.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/dropped_rows.h"
 
 namespace rqlite::sqlite {
 

@@ -12,7 +12,7 @@
 #include "common/sql/statements.h"
 #include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "common/base/status.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 struct sqlite3;
 

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "common/sql/scanner.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::sqlite {
 

@@ -6,7 +6,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/sql/shape.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::sqlite {
 

@@ -9,7 +9,7 @@
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "common/sql/statements.h"
-#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/text/grammar.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/statement_input.h"

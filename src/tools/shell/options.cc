@@ -9,7 +9,7 @@
 
 #include "common/base/duration.h"
 #include "common/base/text.h"
-#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/text/grammar.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/words.h"
 

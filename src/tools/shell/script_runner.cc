@@ -11,8 +11,8 @@
 #include "common/sql/statements.h"
 #include "common/sql/table_statements.h"
 #include "storage/sqlite/error.h"
-#include "storage/sqlite/missing_extension.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/missing_extension.h"
+#include "storage/sqlite/text/sql_text.h"
 #include "tools/output/sql_literal.h"
 #include "tools/shell/statement_traits.h"
 

@@ -1,7 +1,7 @@
 #include "tools/shell/statement_input.h"
 
 #include "common/base/text.h"
-#include "storage/sqlite/terminator_line.h"
+#include "storage/sqlite/text/terminator_line.h"
 #include "tools/shell/commands.h"
 
 namespace rqlite::shell {

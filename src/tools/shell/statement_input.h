@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/base/result.h"
-#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/text/grammar.h"
 #include "tools/shell/line_reader.h"
 
 namespace rqlite::shell {

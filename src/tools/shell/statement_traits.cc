@@ -7,7 +7,7 @@
 #include "common/sql/scanner.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::shell {
 

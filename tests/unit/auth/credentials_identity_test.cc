@@ -5,7 +5,7 @@
 
 #include "api/auth/credentials.h"
 #include "auth/password_hashes.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::auth {
 namespace {

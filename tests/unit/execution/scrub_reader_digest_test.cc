@@ -8,7 +8,7 @@
 #include "fakes/sim_vfs.h"
 #include "storage/execution/scrub_reader.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::execution {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::replica {
 

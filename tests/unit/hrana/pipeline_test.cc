@@ -5,7 +5,7 @@
 
 #include "common/json/json.h"
 #include "hrana/scripted_database.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::hrana {
 namespace {

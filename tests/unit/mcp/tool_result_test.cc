@@ -7,7 +7,7 @@
 
 #include "common/base/text_encoding.h"
 #include "storage/execution/statement_runner.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::mcp {
 namespace {

@@ -12,7 +12,7 @@
 #include "storage/replica/propose/replacer.h"
 #include "storage/replica/store.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::replica {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "simulation/bank.h"
 #include "storage/command/request.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::simulation {
 namespace {

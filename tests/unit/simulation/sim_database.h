@@ -31,7 +31,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 namespace rqlite::simulation {
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 namespace rqlite::simulation {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "simulation/system_random.h"
 #include "storage/command/request.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::simulation {
 namespace {

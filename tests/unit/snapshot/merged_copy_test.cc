@@ -6,7 +6,7 @@
 #include "fakes/sim_file_system.h"
 #include "fakes/sim_vfs.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::snapshot {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include "fakes/sim_file_system.h"
 #include "fakes/temporary_folder.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::sqlite {
 namespace {

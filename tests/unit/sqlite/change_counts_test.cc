@@ -1,4 +1,4 @@
-#include "storage/sqlite/change_counts.h"
+#include "storage/sqlite/changes/change_counts.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <string>
 
 #include "sqlite/connection_fixture.h"
-#include "storage/sqlite/change_report.h"
+#include "storage/sqlite/changes/change_report.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "connection_fixture.h"
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::sqlite {
 namespace {

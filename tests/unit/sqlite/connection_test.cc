@@ -9,7 +9,7 @@
 
 #include "fakes/temporary_folder.h"
 #include "sqlite/connection_fixture.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/sqlite/dump.h"
+#include "storage/sqlite/text/dump.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -13,8 +13,8 @@
 #include "common/sql/scanner.h"
 #include "fakes/temporary_folder.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/dump.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/text/dump.h"
 
 namespace rqlite::sqlite {
 

@@ -8,7 +8,7 @@
 
 #include "common/base/random.h"
 #include "fakes/sim_file_system.h"
-#include "storage/sqlite/extension_folder.h"
+#include "storage/sqlite/files/extension_folder.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/sqlite/extension_folder.h"
+#include "storage/sqlite/files/extension_folder.h"
 
 #include <gtest/gtest.h>
 

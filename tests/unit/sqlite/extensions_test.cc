@@ -8,7 +8,7 @@
 
 #include "fakes/temporary_folder.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/sqlite/file_check.h"
+#include "storage/sqlite/files/file_check.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -17,7 +17,7 @@
 #include "fakes/sim_vfs.h"
 #include "fakes/temporary_folder.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::sqlite {
 namespace {

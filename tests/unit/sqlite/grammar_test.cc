@@ -1,4 +1,4 @@
-#include "storage/sqlite/grammar.h"
+#include "storage/sqlite/text/grammar.h"
 
 #include <gtest/gtest.h>
 

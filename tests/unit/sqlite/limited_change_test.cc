@@ -1,4 +1,4 @@
-#include "storage/sqlite/limited_change.h"
+#include "storage/sqlite/text/limited_change.h"
 
 #include <gtest/gtest.h>
 

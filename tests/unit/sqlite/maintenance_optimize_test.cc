@@ -5,9 +5,9 @@
 
 #include "common/sql/scanner.h"
 #include "fakes/temporary_folder.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 #include "storage/sqlite/maintenance.h"
-#include "storage/sqlite/sql_writer.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::sqlite {
 namespace {

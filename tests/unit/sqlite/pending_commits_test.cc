@@ -1,4 +1,4 @@
-#include "storage/sqlite/pending_commits.h"
+#include "storage/sqlite/files/pending_commits.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/sqlite/script.h"
+#include "storage/sqlite/text/script.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/sqlite/shell_dump.h"
+#include "storage/sqlite/text/shell_dump.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

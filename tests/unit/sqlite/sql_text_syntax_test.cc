@@ -4,8 +4,8 @@
 
 #include "fakes/temporary_folder.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::sqlite {
 namespace {

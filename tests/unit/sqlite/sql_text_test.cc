@@ -1,4 +1,4 @@
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 #include <gtest/gtest.h>
 #include <sqlite3.h>

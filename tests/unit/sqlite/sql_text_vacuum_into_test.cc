@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::sqlite {
 namespace {

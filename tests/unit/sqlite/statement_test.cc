@@ -4,7 +4,7 @@
 
 #include "common/sql/shape.h"
 #include "storage/sqlite/connection.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 #include "storage/sqlite/statement_cache.h"
 
 namespace rqlite::sqlite {

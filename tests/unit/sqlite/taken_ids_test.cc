@@ -1,4 +1,4 @@
-#include "storage/sqlite/taken_ids.h"
+#include "storage/sqlite/changes/taken_ids.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 #include <gtest/gtest.h>
 

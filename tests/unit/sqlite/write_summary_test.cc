@@ -1,4 +1,4 @@
-#include "storage/sqlite/write_summary.h"
+#include "storage/sqlite/changes/write_summary.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "services/transactions/host.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 #include "transactions/hosted_machine.h"
 
 namespace rqlite::transactions {

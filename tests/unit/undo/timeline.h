@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "services/undo/undo.h"
-#include "storage/sqlite/entry_vfs.h"
+#include "storage/sqlite/files/entry_vfs.h"
 
 namespace rqlite::undo {
 

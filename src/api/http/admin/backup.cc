@@ -13,8 +13,8 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
-#include "storage/sqlite/dump.h"
 #include "storage/sqlite/maintenance.h"
+#include "storage/sqlite/text/dump.h"
 
 namespace rqlite::http {
 namespace {

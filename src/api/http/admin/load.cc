@@ -14,9 +14,9 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
-#include "storage/sqlite/script.h"
-#include "storage/sqlite/shell_dump.h"
-#include "storage/sqlite/sql_text.h"
+#include "storage/sqlite/text/script.h"
+#include "storage/sqlite/text/shell_dump.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::http {
 namespace {

@@ -17,7 +17,7 @@
 #include "api/mcp/route_request.h"
 #include "storage/command/level.h"
 #include "storage/replica/members/cluster_member.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::http {
 namespace {

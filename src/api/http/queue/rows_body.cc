@@ -13,8 +13,8 @@
 #include "common/json/json_cursor.h"
 #include "common/sql/scanner.h"
 #include "storage/execution/json_value.h"
-#include "storage/sqlite/sql_writer.h"
-#include "storage/sqlite/user_limits.h"
+#include "storage/sqlite/rights/user_limits.h"
+#include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::http {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "api/http/local_node.h"
 #include "api/results/results_json.h"
-#include "storage/sqlite/change_report.h"
+#include "storage/sqlite/changes/change_report.h"
 
 namespace rqlite::http {
 

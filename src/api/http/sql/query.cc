@@ -24,9 +24,9 @@
 #include "storage/execution/query_runner.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
-#include "storage/sqlite/grammar.h"
-#include "storage/sqlite/sql_text.h"
-#include "storage/sqlite/terminator_line.h"
+#include "storage/sqlite/text/grammar.h"
+#include "storage/sqlite/text/sql_text.h"
+#include "storage/sqlite/text/terminator_line.h"
 
 namespace rqlite::http {
 

@@ -9,7 +9,7 @@
 #include "storage/raft/members.h"
 #include "storage/replica/members/cluster_view.h"
 #include "storage/replica/members/membership.h"
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 
 namespace rqlite::replica {
 namespace {

@@ -16,7 +16,7 @@
 #include "storage/snapshot/observer.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/snapshotter.h"
-#include "storage/sqlite/change_capture.h"
+#include "storage/sqlite/changes/change_capture.h"
 #include "storage/sqlite/extensions.h"
 
 namespace rqlite::replica {

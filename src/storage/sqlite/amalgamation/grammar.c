@@ -1,5 +1,5 @@
 // SQLite's tokenizer and the tables of its parser, without the parser's actions: for
-// src/storage/sqlite/grammar.h. sqlite.c includes this file after SQLite.
+// src/storage/sqlite/text/grammar.h. sqlite.c includes this file after SQLite.
 
 // The length of the token at `text`, which ends with a NUL. `kind` is 0 for a blank or a comment.
 // `other_kind` is what the token is where `kind` does not fit, or the same.

@@ -1,4 +1,4 @@
-// For src/storage/sqlite/pending_commits.h. sqlite.c includes this file after SQLite's source.
+// For src/storage/sqlite/files/pending_commits.h. sqlite.c includes this file after SQLite's source.
 //
 // Other connections ignore the frames beyond the header in shared memory, as they do those of an open
 // transaction. So this connection may drop or rewrite them without asking any reader.

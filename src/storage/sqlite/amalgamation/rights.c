@@ -1,4 +1,4 @@
-// Reports what the text of a limited user's statement uses; src/storage/sqlite/access_check.h decides.
+// Reports what the text of a limited user's statement uses; src/storage/sqlite/rights/access_check.h decides.
 // sqlite.c includes this file twice: before SQLite's source for the declarations, and after it.
 //
 // Only the statement's own text needs rights. What views, triggers, foreign keys and virtual tables do for

@@ -46,7 +46,7 @@ static void *noting_realloc(void *memory, size_t bytes) {
   return noted(is_refused() ? 0 : realloc(memory, bytes));
 }
 
-// For src/storage/sqlite/trigger_scope.h.
+// For src/storage/sqlite/rights/trigger_scope.h.
 static _Thread_local int reads_triggers = 0;
 void rqlite_read_triggers(int reads) { reads_triggers = reads; }
 
@@ -442,7 +442,7 @@ static int ask_for_rowid(Vdbe *program, Op *step, VdbeCursor *cursor, long long 
   return SQLITE_OK;
 }
 
-// For src/storage/sqlite/change_capture.cc and step_effect.h.
+// For src/storage/sqlite/changes/change_capture.cc and step_effect.h.
 
 // Calls the pre-update hook for each row of a table that is about to be cleared.
 static int report_cleared_rows(Vdbe *program, Db *file, Pgno root_page) {

@@ -1,5 +1,5 @@
 // Reports the INTEGER PRIMARY KEYs that rows of the main database take, for
-// src/storage/sqlite/taken_ids.h. sqlite.c includes this file twice: before SQLite's source for the
+// src/storage/sqlite/changes/taken_ids.h. sqlite.c includes this file twice: before SQLite's source for the
 // declarations, and after it.
 //
 // A row takes an id when it is inserted, or when an UPDATE changes its id. A REPLACE that names an id in

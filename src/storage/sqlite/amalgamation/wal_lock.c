@@ -1,4 +1,4 @@
-// For src/storage/sqlite/wal_lock.h. sqlite.c includes this file after SQLite's source.
+// For src/storage/sqlite/files/wal_lock.h. sqlite.c includes this file after SQLite's source.
 
 // Takes all locks of the main database's WAL, or none. Returns whether it did. Like SQLite, it never puts those
 // of readers into one range with the others: entry_vfs.cc relies on that.

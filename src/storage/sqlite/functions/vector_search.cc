@@ -7,9 +7,9 @@
 
 #include "common/sql/scanner.h"
 #include "storage/sqlite/amalgamation/additions.h"
-#include "storage/sqlite/authorizer.h"
 #include "storage/sqlite/functions/table_function.h"
 #include "storage/sqlite/functions/vector_functions.h"
+#include "storage/sqlite/rights/authorizer.h"
 
 namespace rqlite::sqlite {
 namespace {

@@ -1,0 +1,317 @@
+#include "storage/sqlite/files/entry_vfs.h"
+
+#include <fcntl.h>
+#include <sqlite3.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cerrno>
+#include <cstdarg>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/spare_space.h"
+#include "common/base/transient_files.h"
+#include "storage/sqlite/randomness.h"
+
+namespace rqlite::sqlite {
+
+namespace {
+
+// Julian day 2440587.5 is 1970-01-01 00:00 UTC. SQLite counts in milliseconds.
+constexpr std::int64_t kUnixEpochJulianMs = 210866760000000;
+constexpr double kMsPerDay = 86400000.0;
+
+// The number of method tables that a VFS may use for its files: one for each way of locking, for
+// each role.
+constexpr std::size_t kMethodTablesMax = 16;
+
+enum class FileRole { kMain, kWal, kJournal, kTemporary };
+
+FileRole role_of(int open_flags) {
+  if ((open_flags & SQLITE_OPEN_MAIN_DB) != 0) return FileRole::kMain;
+  if ((open_flags & SQLITE_OPEN_WAL) != 0) return FileRole::kWal;
+  return (open_flags & SQLITE_OPEN_MAIN_JOURNAL) != 0 ? FileRole::kJournal : FileRole::kTemporary;
+}
+
+// SQLite's "WAL-mode File Format", 2.3.1: the locks of the read marks that can move.
+constexpr int kFirstMarkLock = 4;
+constexpr int kMarks = SQLITE_SHM_NLOCK - kFirstMarkLock;
+
+std::atomic<std::uint64_t> next_number{1};
+
+// Otherwise the file that SQLite writes is a reader's.
+thread_local bool writes_for_entry = false;
+
+}  // namespace
+
+// `vfs` must come first, because SQLite passes its address to the callbacks.
+struct EntryVfs::State {
+  sqlite3_vfs vfs{};
+  sqlite3_vfs* base = nullptr;
+  std::string name;
+  std::int64_t julian_ms = kUnixEpochJulianMs;
+  Trouble trouble;
+  bool has_failed_read = false;
+  bool ignores_failed_reads = false;
+
+  FileWatcher* watcher = nullptr;
+  std::function<bool()> refuses_writes;
+  std::int64_t wal_end = 0;
+  bool leaves_read_marks = false;
+  int refused_marks = 0;  // since the connection last got a read lock
+
+  // A file uses the base's methods, except for reads and changes, which are watched. The table is
+  // followed by its owner, because a method only receives the file.
+  struct Methods {
+    sqlite3_io_methods table;
+    const sqlite3_io_methods* base;
+    State* owner;
+    FileRole role;
+
+    // pMethods points to the first member.
+    static const Methods& of(sqlite3_file* file) {
+      return *reinterpret_cast<const Methods*>(file->pMethods);
+    }
+    [[nodiscard]] bool is_watched() const {
+      return owner->watcher != nullptr && (role == FileRole::kMain || role == FileRole::kWal);
+    }
+    [[nodiscard]] DatabaseFile file() const {
+      return role == FileRole::kMain ? DatabaseFile::kMain : DatabaseFile::kWal;
+    }
+  };
+  std::array<Methods, kMethodTablesMax> methods{};
+  std::size_t methods_used = 0;
+
+  // Returns `code`.
+  int note(int code, FileRole role) {
+    if (code == SQLITE_OK || code == SQLITE_IOERR_SHORT_READ) return code;
+    trouble.disk_full = trouble.disk_full || code == SQLITE_FULL;
+    trouble.temporary_file = trouble.temporary_file || role == FileRole::kTemporary;
+    return code;
+  }
+
+  // To move a mark, SQLite tries to lock each in turn. If all are busy, it takes the newest as it
+  // is. If none is in use, it tries them again, and then must succeed.
+  bool refuses_lock(int first, int count, int flags) {
+    if (!leaves_read_marks || first < kFirstMarkLock || count != 1) return false;
+    if (flags == (SQLITE_SHM_LOCK | SQLITE_SHM_SHARED)) refused_marks = 0;
+    return flags == (SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE) && refused_marks++ < kMarks;
+  }
+
+  const sqlite3_io_methods* watched(const sqlite3_io_methods* original, FileRole role) {
+    for (std::size_t i = 0; i < methods_used; i++) {
+      if (methods[i].base == original && methods[i].role == role) return &methods[i].table;
+    }
+    CHECK(methods_used < kMethodTablesMax);
+    Methods& added = methods[methods_used++];
+    added = {*original, original, this, role};
+    added.table.xWrite = [](sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
+      const Methods& ours = Methods::of(file);
+      if (ours.owner->refuses_writes && ours.owner->refuses_writes()) return SQLITE_FULL;
+      if (ours.role == FileRole::kWal) {
+        std::int64_t& end = ours.owner->wal_end;
+        end = std::max<std::int64_t>(offset == 0 ? 0 : end, offset + size);
+      }
+      if (ours.is_watched()) {
+        ours.owner->watcher->before_write(ours.file(), static_cast<std::uint64_t>(offset),
+                                          static_cast<std::uint64_t>(size));
+      }
+      const bool outer = std::exchange(writes_for_entry, true);
+      const int code = ours.base->xWrite(file, from, size, offset);
+      writes_for_entry = outer;
+      return ours.owner->note(code, ours.role);
+    };
+    added.table.xTruncate = [](sqlite3_file* file, sqlite3_int64 size) {
+      const Methods& ours = Methods::of(file);
+      if (ours.is_watched()) {
+        ours.owner->watcher->before_truncate(ours.file(), static_cast<std::uint64_t>(size));
+      }
+      return ours.base->xTruncate(file, size);
+    };
+    if (role == FileRole::kMain && original->iVersion >= 2 && original->xShmLock != nullptr) {
+      added.table.xShmLock = [](sqlite3_file* file, int first, int count, int flags) {
+        const Methods& ours = Methods::of(file);
+        if (ours.owner->refuses_lock(first, count, flags)) return SQLITE_BUSY;
+        return ours.base->xShmLock(file, first, count, flags);
+      };
+    }
+    added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
+      const Methods& ours = Methods::of(file);
+      const int code = ours.base->xRead(file, to, size, offset);
+      if ((code & 0xff) == SQLITE_IOERR && code != SQLITE_IOERR_SHORT_READ &&
+          ours.role != FileRole::kTemporary && !ours.owner->ignores_failed_reads) {
+        ours.owner->has_failed_read = true;
+      }
+      return ours.owner->note(code, ours.role);
+    };
+    return &added.table;
+  }
+};
+
+EntryVfs::EntryVfs(const char* base) : state_(std::make_unique<State>()) {
+  state_->base = sqlite3_vfs_find(base);
+  CHECK(state_->base != nullptr);
+  state_->vfs = *state_->base;
+  state_->name = "entry-" + std::to_string(next_number++);
+  state_->vfs.zName = state_->name.c_str();
+  state_->vfs.pNext = nullptr;
+  state_->vfs.xOpen = [](sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
+                         int* out_flags) {
+    auto* state = reinterpret_cast<State*>(vfs);
+    if (state->has_failed_read) {
+      file->pMethods = nullptr;
+      return SQLITE_IOERR;
+    }
+    const RandomnessScope own({});  // names of temporary files must differ
+    const int code = state->base->xOpen(state->base, path, file, flags, out_flags);
+    if (code == SQLITE_OK) file->pMethods = state->watched(file->pMethods, role_of(flags));
+    return state->note(code, role_of(flags));
+  };
+  state_->vfs.xCurrentTimeInt64 = [](sqlite3_vfs* vfs, sqlite3_int64* time) {
+    *time = reinterpret_cast<State*>(vfs)->julian_ms;
+    return SQLITE_OK;
+  };
+  state_->vfs.xCurrentTime = [](sqlite3_vfs* vfs, double* time) {
+    *time = static_cast<double>(reinterpret_cast<State*>(vfs)->julian_ms) / kMsPerDay;
+    return SQLITE_OK;
+  };
+  CHECK(sqlite3_vfs_register(&state_->vfs, 0) == SQLITE_OK);
+}
+
+EntryVfs::~EntryVfs() { sqlite3_vfs_unregister(&state_->vfs); }
+
+const char* EntryVfs::name() const { return state_->name.c_str(); }
+
+void EntryVfs::set_time(std::int64_t unix_milliseconds) {
+  state_->julian_ms = kUnixEpochJulianMs + unix_milliseconds;
+}
+
+void EntryVfs::set_watcher(FileWatcher* watcher) { state_->watcher = watcher; }
+
+void EntryVfs::refuse_writes_while(std::function<bool()> condition) {
+  state_->refuses_writes = std::move(condition);
+}
+
+std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }
+
+void EntryVfs::leave_read_marks() { state_->leaves_read_marks = true; }
+
+EntryVfs::Trouble EntryVfs::take_trouble() { return std::exchange(state_->trouble, {}); }
+
+bool EntryVfs::has_failed_read() const { return state_->has_failed_read; }
+
+void EntryVfs::ignore_failed_reads(bool ignores) { state_->ignores_failed_reads = ignores; }
+
+void use_utc_as_localtime() {
+  // Meant for tests of SQLite, but exactly what is needed: 2 installs another localtime().
+  using Localtime = int (*)(const void*, void*);
+  const Localtime utc = [](const void* seconds, void* broken_down) {
+    return gmtime_r(static_cast<const time_t*>(seconds), static_cast<tm*>(broken_down)) == nullptr
+               ? 1
+               : 0;
+  };
+  sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, utc);
+}
+
+namespace {
+
+// The bytes of the shared-memory file that represent locks (SQLite's "WAL-mode File Format",
+// 2.3.1).
+constexpr off_t kFirstLock = 120;
+// The write, checkpoint and recover locks are only ever taken exclusively. After them come the read
+// locks. Readers share them; they are taken exclusively to move a read mark or to restart the WAL.
+// That must wait for readers in other processes, so it always makes the system call.
+constexpr off_t kFirstReadLock = 123;
+constexpr off_t kLocksEnd = 128;
+
+// The locks that this process holds, one bit each, by file descriptor. SQLite calls with the file's
+// mutex held. Files with larger descriptors are locked as usual.
+struct Held {
+  std::atomic<std::uint8_t> any;
+  std::atomic<std::uint8_t> exclusive;
+};
+constexpr std::size_t kFilesMax = 1 << 16;
+std::array<Held, kFilesMax> held_by_file;
+
+int lock_file(int file, int command, ...) {
+  std::va_list arguments;
+  va_start(arguments, command);
+  void* const argument = va_arg(arguments, void*);
+  va_end(arguments);
+  auto* const lock = static_cast<struct flock*>(argument);
+  const bool of_wal = command == F_SETLK && lock->l_whence == SEEK_SET &&
+                      lock->l_start >= kFirstLock && lock->l_start < kLocksEnd;
+  if (!of_wal || static_cast<std::size_t>(file) >= kFilesMax) {
+    return ::fcntl(file, command, argument);
+  }
+  const auto bits =
+      static_cast<std::uint8_t>(((1U << lock->l_len) - 1) << (lock->l_start - kFirstLock));
+  Held& held = held_by_file[static_cast<std::size_t>(file)];
+  const std::uint8_t any = held.any.load(std::memory_order_relaxed);
+  const std::uint8_t exclusive = held.exclusive.load(std::memory_order_relaxed);
+  const bool reads = lock->l_start >= kFirstReadLock;
+  // Releasing an exclusive lock downgrades it to a shared one.
+  const short wanted = lock->l_type == F_WRLCK ? F_WRLCK : F_RDLCK;
+  const bool has_it = reads ? wanted == F_RDLCK && (any & bits) == bits && (exclusive & bits) == 0
+                            : (exclusive & bits) == bits;
+  if (has_it) return 0;
+  struct flock changed = *lock;
+  changed.l_type = wanted;
+  if (::fcntl(file, F_SETLK, &changed) != 0) return -1;
+  held.any.store(any | bits, std::memory_order_relaxed);
+  held.exclusive.store(wanted == F_WRLCK ? exclusive | bits : exclusive & ~bits,
+                       std::memory_order_relaxed);
+  return 0;
+}
+
+int close_file(int file) {
+  if (static_cast<std::size_t>(file) < kFilesMax) {
+    // Before the descriptor can be reused for another file.
+    Held& held = held_by_file[static_cast<std::size_t>(file)];
+    held.any.store(0, std::memory_order_relaxed);
+    held.exclusive.store(0, std::memory_order_relaxed);
+  }
+  return close_grown_file(file);
+}
+
+ssize_t write_file(int file, const void* from, std::size_t size, off_t offset) {
+  const FileGrowth growth = writes_for_entry && TransientWork::current() == nullptr
+                                ? FileGrowth::kLasting
+                                : note_file_growth(file, static_cast<std::uint64_t>(offset) + size);
+  if (growth == FileGrowth::kTransient) return ::pwrite(file, from, size, offset);
+  if (growth == FileGrowth::kRefused) {
+    errno = ENOSPC;
+    return -1;
+  }
+  for (SpareSpaceRetry retry;;) {
+    const ssize_t written = ::pwrite(file, from, size, offset);
+    if (written >= 0 || !retry.is_worth_it(file, errno)) return written;
+  }
+}
+
+bool replace_system_calls() {
+  sqlite3_vfs* const vfs = sqlite3_vfs_find("unix");
+  CHECK(vfs != nullptr);
+  CHECK(vfs->xSetSystemCall(vfs, "fcntl", reinterpret_cast<sqlite3_syscall_ptr>(lock_file)) ==
+        SQLITE_OK);
+  CHECK(vfs->xSetSystemCall(vfs, "close", reinterpret_cast<sqlite3_syscall_ptr>(close_file)) ==
+        SQLITE_OK);
+  for (const char* name : {"pwrite", "pwrite64"}) {
+    CHECK(vfs->xSetSystemCall(vfs, name, reinterpret_cast<sqlite3_syscall_ptr>(write_file)) ==
+          SQLITE_OK);
+  }
+  return true;
+}
+
+}  // namespace
+
+void keep_wal_locks() { [[maybe_unused]] static const bool kReplaced = replace_system_calls(); }
+
+}  // namespace rqlite::sqlite

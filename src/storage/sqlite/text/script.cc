@@ -1,0 +1,80 @@
+#include "storage/sqlite/text/script.h"
+
+#include <optional>
+#include <string_view>
+
+#include "common/base/text.h"
+#include "common/sql/pragma.h"
+#include "common/sql/shape.h"
+#include "common/sql/statements.h"
+
+namespace rqlite::sqlite {
+
+void wrap_in_transaction(std::string& sql) {
+  sql::StatementReader reader(sql);
+  std::optional<std::size_t> begin;
+  std::size_t end = 0;
+  std::size_t statements = 0;
+  bool setting_behind = false;
+  while (const auto statement = reader.next()) {
+    switch (sql::first_keyword(statement->text)) {
+      case sql::Keyword::kPragma:
+        // The PRAGMA that has no effect in a transaction.
+        if (equal_ignoring_case(sql::pragma_name(statement->text), "foreign_keys")) {
+          setting_behind = begin.has_value();
+          continue;
+        }
+        break;
+      case sql::Keyword::kBegin:
+      case sql::Keyword::kCommit:
+      case sql::Keyword::kRollback:
+      case sql::Keyword::kSavepoint:
+      case sql::Keyword::kRelease:
+      case sql::Keyword::kAttach:
+      case sql::Keyword::kDetach:
+      case sql::Keyword::kVacuum:
+      case sql::Keyword::kVacuumInto:
+        return;
+      case sql::Keyword::kNone:
+      case sql::Keyword::kOptimize:
+      case sql::Keyword::kExplain:
+      case sql::Keyword::kDefinition:
+      case sql::Keyword::kOther:
+        break;
+    }
+    if (setting_behind) return;  // the setting is meant for the statements after it
+    if (!begin) begin = statement->begin;
+    end = statement->end;
+    statements++;
+  }
+  if (statements < 2) return;
+  // The last statement may lack its `;`, and a comment after it its line feed.
+  sql.insert(end, sql[end - 1] == ';' ? "COMMIT;" : "\n;COMMIT;");
+  sql.insert(*begin, "BEGIN;");
+}
+
+void end_comments_at_returns(std::string& sql) {
+  if (sql.find('\r') == std::string::npos || sql.find('\n') != std::string::npos) return;
+  std::size_t at = 0;
+  const auto skip_to = [&](std::string_view end, std::size_t from) {
+    const std::size_t found = sql.find(end, from);
+    at = found == std::string::npos ? sql.size() : found + end.size();
+  };
+  while (at < sql.size()) {
+    const std::string_view rest = std::string_view(sql).substr(at);
+    if (rest.front() == '\'' || rest.front() == '"' || rest.front() == '`') {
+      skip_to(rest.substr(0, 1), at + 1);  // a doubled quote begins another string
+    } else if (rest.front() == '[') {
+      skip_to("]", at);
+    } else if (rest.starts_with("/*")) {
+      skip_to("*/", at + 2);
+    } else if (rest.starts_with("--")) {
+      skip_to("\r", at);
+      if (sql[at - 1] == '\r') sql[at - 1] = '\n';
+    } else {
+      at++;
+    }
+  }
+}
+
+}  // namespace rqlite::sqlite
