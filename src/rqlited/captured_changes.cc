@@ -4,7 +4,7 @@
 
 #include "cluster/port/cluster.h"
 #include "services/cdc/table_filter.h"
-#include "services/undo/staging.h"
+#include "services/undo/commit/staging.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {

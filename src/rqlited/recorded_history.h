@@ -9,7 +9,7 @@
 #include "rqlited/options.h"
 #include "services/history/recorder.h"
 #include "services/history/service.h"
-#include "services/undo/sweeper.h"
+#include "services/undo/commit/sweeper.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {

@@ -7,10 +7,10 @@
 
 #include "common/base/base64.h"
 #include "common/base/text.h"
-#include "services/undo/full_text.h"
+#include "services/undo/commit/transaction.h"
+#include "services/undo/plan/full_text.h"
+#include "services/undo/plan/trigger_text.h"
 #include "services/undo/row_search.h"
-#include "services/undo/transaction.h"
-#include "services/undo/trigger_text.h"
 
 namespace rqlite::undo {
 namespace {

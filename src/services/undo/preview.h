@@ -1,8 +1,8 @@
 #pragma once
 
-#include "services/undo/plan.h"
+#include "services/undo/plan/plan.h"
+#include "services/undo/plan/rules.h"
 #include "services/undo/report.h"
-#include "services/undo/rules.h"
 
 namespace rqlite::undo {
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "services/undo/sender.h"
+#include "services/undo/commit/sender.h"
 #include "services/undo/undo.h"
 #include "storage/command/request.h"
 

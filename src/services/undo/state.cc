@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
-#include "services/undo/staging.h"
+#include "services/undo/commit/staging.h"
 
 namespace rqlite::undo {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "services/undo/database.h"
-#include "services/undo/hops.h"
+#include "services/undo/identity/hops.h"
 #include "services/undo/table.h"
 
 namespace rqlite::undo {

@@ -1,4 +1,4 @@
-#include "services/undo/ancestors.h"
+#include "services/undo/identity/ancestors.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "services/undo/children.h"
+#include "services/undo/identity/children.h"
 
 #include <gtest/gtest.h>
 

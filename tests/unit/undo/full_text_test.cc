@@ -6,7 +6,7 @@
 
 #include "common/base/random.h"
 #include "fakes/seeds.h"
-#include "services/undo/trigger_text.h"
+#include "services/undo/plan/trigger_text.h"
 #include "undo/timeline.h"
 
 namespace rqlite::undo {

@@ -1,4 +1,4 @@
-#include "services/undo/migrated_keys.h"
+#include "services/undo/identity/migrated_keys.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "services/undo/reused_ids.h"
+#include "services/undo/identity/reused_ids.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

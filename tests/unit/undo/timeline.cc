@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/sql/scanner.h"
-#include "services/undo/sender.h"
+#include "services/undo/commit/sender.h"
 
 namespace rqlite::undo {
 namespace {
