@@ -11,7 +11,7 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/json/config.h"
-#include "rqlited/stop_watch.h"
+#include "rqlited/start/stop_watch.h"
 #include "services/archive/replay.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"

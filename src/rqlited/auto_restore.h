@@ -12,8 +12,8 @@
 #include "common/base/pause.h"
 #include "common/base/status.h"
 #include "rqlited/backup_download.h"
+#include "rqlited/flags/options.h"
 #include "rqlited/handover_service.h"
-#include "rqlited/options.h"
 #include "services/backup/config.h"
 #include "storage/snapshot/database_files.h"
 

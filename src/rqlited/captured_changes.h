@@ -8,7 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "common/json/json_tree.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "services/cdc/changes_of_members.h"
 #include "services/cdc/service.h"
 #include "storage/replica/members/membership.h"

@@ -8,7 +8,7 @@
 #include "api/otlp/exporter.h"
 #include "common/base/clock.h"
 #include "common/json/json_tree.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
 

@@ -6,7 +6,7 @@
 #include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/json/json_tree.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "services/history/recorder.h"
 #include "services/history/service.h"
 #include "services/undo/commit/sweeper.h"

@@ -224,7 +224,7 @@ Status Cluster::check_cluster(const net::Request& request) {
   }
   if (named == own) {
     // The path says only whether this node leads. A member that was down when the cluster got its
-    // secret has to know that before it opens its data (rqlited/leader_news.h).
+    // secret has to know that before it opens its data (rqlited/start/leader_news.h).
     return request.path == peer::kAppliedPath ? Status() : pass_.check(pass);
   }
   return {Code::kInvalid,

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "rqlited/announcements.h"
+#include "rqlited/start/announcements.h"
 
 namespace rqlite::rqlited {
 namespace {

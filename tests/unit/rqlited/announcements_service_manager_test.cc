@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <string>
 
-#include "rqlited/announcements.h"
+#include "rqlited/start/announcements.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -4,7 +4,7 @@
 #include <tuple>
 #include <vector>
 
-#include "rqlited/node_options.h"
+#include "rqlited/flags/node_options.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {

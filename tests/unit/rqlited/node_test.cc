@@ -17,7 +17,7 @@
 
 #include "common/base/check.h"
 #include "fakes/temporary_folder.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {

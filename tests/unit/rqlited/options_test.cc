@@ -1,4 +1,4 @@
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "rqlited/peers_file.h"
+#include "rqlited/start/peers_file.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

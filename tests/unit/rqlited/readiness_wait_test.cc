@@ -1,4 +1,4 @@
-#include "rqlited/readiness_wait.h"
+#include "rqlited/start/readiness_wait.h"
 
 #include <gtest/gtest.h>
 

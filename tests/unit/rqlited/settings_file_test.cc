@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "rqlited/settings.h"
+#include "rqlited/flags/settings.h"
 
 namespace rqlite::rqlited {
 namespace {

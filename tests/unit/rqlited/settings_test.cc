@@ -1,4 +1,4 @@
-#include "rqlited/settings.h"
+#include "rqlited/flags/settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "fakes/sim_file_system.h"
-#include "rqlited/start_checks.h"
+#include "rqlited/start/start_checks.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -1,4 +1,4 @@
-#include "rqlited/clustering.h"
+#include "rqlited/start/clustering.h"
 
 #include <algorithm>
 #include <chrono>
@@ -18,8 +18,8 @@
 #include "common/base/random.h"
 #include "common/net/client.h"
 #include "common/net/tls_context.h"
-#include "rqlited/node_options.h"
-#include "rqlited/stop_watch.h"
+#include "rqlited/flags/node_options.h"
+#include "rqlited/start/stop_watch.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {

@@ -10,7 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "storage/replica/store.h"
 #include "storage/snapshot/database_files.h"
 

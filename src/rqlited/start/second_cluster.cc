@@ -1,4 +1,4 @@
-#include "rqlited/second_cluster.h"
+#include "rqlited/start/second_cluster.h"
 
 #include <fmt/format.h>
 
@@ -8,7 +8,7 @@
 #include "common/base/advice.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
-#include "rqlited/leader_news.h"
+#include "rqlited/start/leader_news.h"
 #include "storage/replica/members/identity.h"
 #include "storage/sqlite/maintenance.h"
 

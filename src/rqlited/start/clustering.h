@@ -16,7 +16,7 @@
 #include "common/base/result.h"
 #include "common/base/status.h"
 #include "common/net/header_fields.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "storage/raft/types.h"
 #include "storage/replica/members/membership.h"
 

@@ -1,4 +1,4 @@
-#include "rqlited/node_options.h"
+#include "rqlited/flags/node_options.h"
 
 #include <string>
 #include <tuple>

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cluster/port/cluster.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/store.h"
 

@@ -1,4 +1,4 @@
-#include "rqlited/settings.h"
+#include "rqlited/flags/settings.h"
 
 #include <fmt/format.h>
 #include <unistd.h>

@@ -8,7 +8,7 @@
 #include "common/base/flags.h"
 #include "common/base/result.h"
 #include "common/base/status.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
 

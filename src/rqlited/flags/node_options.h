@@ -10,7 +10,7 @@
 #include "common/base/result.h"
 #include "common/net/header_fields.h"
 #include "common/net/tls_context.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "storage/execution/slow_log.h"
 #include "storage/replica/store.h"
 

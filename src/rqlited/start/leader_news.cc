@@ -1,4 +1,4 @@
-#include "rqlited/leader_news.h"
+#include "rqlited/start/leader_news.h"
 
 #include <chrono>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 #include <fmt/format.h>
 
@@ -13,10 +13,10 @@
 #include "common/base/file_system.h"
 #include "common/base/flags.h"
 #include "common/base/text.h"
-#include "rqlited/flag_table.h"
-#include "rqlited/help.h"
+#include "rqlited/flags/flag_table.h"
+#include "rqlited/flags/help.h"
+#include "rqlited/flags/settings.h"
 #include "rqlited/process_status.h"
-#include "rqlited/settings.h"
 #include "services/backup/encryption.h"
 
 namespace rqlite::rqlited {

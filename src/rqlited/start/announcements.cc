@@ -1,4 +1,4 @@
-#include "rqlited/announcements.h"
+#include "rqlited/start/announcements.h"
 
 #include <sys/resource.h>
 #include <sys/socket.h>

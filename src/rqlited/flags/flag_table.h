@@ -1,7 +1,7 @@
 #pragma once
 
 #include "common/base/flags.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
 

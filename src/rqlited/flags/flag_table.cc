@@ -1,4 +1,4 @@
-#include "rqlited/flag_table.h"
+#include "rqlited/flags/flag_table.h"
 
 namespace rqlite::rqlited {
 

@@ -9,7 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/status.h"
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {

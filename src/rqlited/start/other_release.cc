@@ -1,4 +1,4 @@
-#include "rqlited/other_release.h"
+#include "rqlited/start/other_release.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

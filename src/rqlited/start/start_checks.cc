@@ -1,4 +1,4 @@
-#include "rqlited/start_checks.h"
+#include "rqlited/start/start_checks.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/pause.h"
-#include "rqlited/node_options.h"
+#include "rqlited/flags/node_options.h"
 #include "storage/replica/recovery/last_members.h"
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/snapshot/recovery.h"

@@ -1,4 +1,4 @@
-#include "rqlited/help.h"
+#include "rqlited/flags/help.h"
 
 #include <fmt/format.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "rqlited/options.h"
+#include "rqlited/flags/options.h"
 #include "services/queue/write_queue.h"
 
 namespace rqlite::replica {

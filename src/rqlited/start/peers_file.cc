@@ -1,4 +1,4 @@
-#include "rqlited/peers_file.h"
+#include "rqlited/start/peers_file.h"
 
 #include <fmt/format.h>
 
@@ -14,7 +14,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "common/base/text_encoding.h"
-#include "rqlited/leader_news.h"
+#include "rqlited/start/leader_news.h"
 #include "services/backup/succession.h"
 #include "storage/replica/recovery/last_members.h"
 #include "storage/replica/recovery/peers_recovery.h"
