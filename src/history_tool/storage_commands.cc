@@ -72,7 +72,7 @@ class StorageCommands {
     std::string text = plan->backup + ": restored without later writes";
     if (plan->base) {
       const Result<archive::Replayed> done =
-          replay(reader_, *plan, {workspace.database(), workspace.replay()});
+          replay(reader_, *plan, {posix_file_system(), workspace.database(), workspace.replay()});
       if (!done.ok()) return done.error();
       text = done->text(*plan);
     }
@@ -179,7 +179,7 @@ class StorageCommands {
       return each.cluster != cluster || !is_wanted(bucket_.backup_of(each));
     });
     verify_replays(
-        reader_, found, bases, {workspace.database(), workspace.replay()},
+        reader_, found, bases, {posix_file_system(), workspace.database(), workspace.replay()},
         [&](const std::string& name) { return download_checked(name, workspace); },
         [this](const Result<std::string>& outcome) { report(outcome); });
   }

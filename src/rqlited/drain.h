@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
+#include "services/restore/final_upload.h"
 
 namespace rqlite::rqlited {
 
@@ -37,18 +38,7 @@ class Drain {
     virtual void transfer_leadership() = 0;
   };
 
-  class Archive {
-   public:
-    virtual ~Archive() = default;
-    [[nodiscard]] virtual Nanos stop_timeout() = 0;
-    // Whether the archived writes have a backup to begin with.
-    [[nodiscard]] virtual bool has_backup() = 0;
-    // Whether this node has applied all that may have been acknowledged before the stop.
-    [[nodiscard]] virtual bool has_acknowledged_writes() = 0;
-    // Uploads the applied writes, and the backup that they need. kNoLeader: a leader must take that
-    // backup.
-    virtual Status complete(TimePoint deadline) = 0;
-  };
+  using Archive = restore::FinalUpload;
 
   struct Options {
     Nanos queue_timeout{0};

@@ -20,6 +20,7 @@
 #include "rqlited/process_status.h"
 #include "rqlited/start/announcements.h"
 #include "rqlited/start/start_checks.h"
+#include "rqlited/start/stop_watch.h"
 #include "rqlited/version.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/members/identity.h"
@@ -114,6 +115,7 @@ std::size_t Node::request_bytes_max(const Options& options) {
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
   const auto must_end = [&] { return stop_is_wanted() || other_release(); };
+  const StopWatch watch(must_end, [this] { start_stop_.request_stop(); });
   for (const Step& step : steps_of_start(must_end)) RETURN_IF_ERROR(step());
   return {};
 }
@@ -137,26 +139,22 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       [this] { return take_directory(); },
       [this] { return read_peers().with_context(kStore); },
       [this] { return open_api(); },
-      [this] { return backups_.prepare(); },
+      [this] { return restore_.prepare_backups(); },
       [this] { return open_cluster(); },
       [this] { return changes_.open(options_, clock_); },
       cannot_fail([this] { see_what_is_there(); }),
-      cannot_fail([this] { open_handover(); }),
-      [=, this] { return prepare_restore(stop_is_wanted); },
+      [this] { return prepare_restore(); },
       [this] { return open_discovery().with_context(kCluster); },
       [this] { return serve_http().with_context("failed to start HTTP server"); },
       [=, this] { return look_for_old_cluster(stop_is_wanted).with_context(kCluster); },
-      [=, this] {
-        return !has_cluster_ && founds() ? restore_.download(new_cluster_id_, stop_is_wanted)
-                                         : Status();
-      },
+      [this] { return !has_cluster_ && founds() ? restore_.download(new_cluster_id_) : Status(); },
       [=, this] { return check_data_with_peers(stop_is_wanted); },
       [this] { return open_store().with_context(kStore); },
       [this] { return check_may_join(options_, *store_).with_context(kCluster); },
       [this] { return open_to_all().with_context(kStore); },
       cannot_fail([this] { export_metrics(); }),
       [=, this] { return get_into_cluster(stop_is_wanted).with_context(kCluster); },
-      cannot_fail([=, this] { finish_start(stop_is_wanted); }),
+      cannot_fail([this] { finish_start(); }),
   };
 }
 
@@ -166,12 +164,12 @@ Status Node::needs_earlier_release(const std::string& why) {
   return {Code::kSuperseded, why};
 }
 
-Status Node::prepare_restore(const std::function<bool()>& stop_is_wanted) {
-  if (has_cluster_ || (!may_found() && founders() == 0)) return {};
-  RETURN_IF_ERROR(restore_.prepare());
+Status Node::prepare_restore() {
+  const bool may_restore = !has_cluster_ && (may_found() || founders() > 0);
+  RETURN_IF_ERROR(restore_.prepare_restore(cluster_->options().raft_id, may_restore));
   // Now, because the earlier program cannot open a cluster that this one has bootstrapped.
   if (command::kLevelMin == command::kFirstLevel || has_later_release() ||
-      !restore_.has_archive_of_other_sqlite(stop_is_wanted)) {
+      !restore_.has_archive_of_other_sqlite()) {
     return {};
   }
   return needs_earlier_release("the archived writes ran with another SQLite");
@@ -182,13 +180,11 @@ void Node::export_metrics() {
   teardown_.add(Phase::kServices, [this] { exported_.stop(); });
 }
 
-void Node::finish_start(const std::function<bool()>& stop_is_wanted) {
+void Node::finish_start() {
   forget_put_away();
-  restore_.run(*store_, *cluster_, stop_is_wanted);
+  restore_.start();
+  teardown_.add(Phase::kServices, [this] { restore_.stop(); });
   say_ready(options_, tls_ != nullptr, store_->member());
-  backups_.start(*store_, history_.recorder(),
-                 [this] { return handover_ && handover_->is_superseded(); });
-  teardown_.add(Phase::kServices, [this] { backups_.stop(); });
   jobs_.start(store_->member(), services_->requests);
   teardown_.add(Phase::kServices, [this] { jobs_.stop(); });
   has_started_ = true;
@@ -234,8 +230,8 @@ Status Node::open_api() {
   api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
                   kVersion};
   api.components = monitored();
-  if (restore_.is_wanted())
-    api.back_up_load = [this] { return backups_.archive_writes(TimePoint::max()); };
+  if (!options_.auto_restore.empty())
+    api.back_up_load = [this] { return restore_.archive_writes(TimePoint::max()); };
   api_ = std::make_unique<http::Api>(std::move(api), std::move(*credentials), clock_,
                                      std::move(*tokens));
   teardown_.add(Phase::kClients, [this] { api_->close(); });
@@ -246,8 +242,7 @@ monitoring::Components Node::monitored() const {
   monitoring::Components components;
   components.add(&process_);
   components.add(this);
-  components.add(&restore_);
-  components.add(&backups_);
+  components.add(&monitored_backups_);
   components.add(&changes_);
   components.add(&history_);
   components.add(&jobs_);
@@ -388,7 +383,7 @@ Status Node::take_directory() {
   Result<sqlite::Extensions> extensions =
       sqlite::fill_extension_folder(files, options_.extensions(), paths.extensions());
   if (!extensions.ok()) return extensions.error();
-  extensions_ = std::move(*extensions);
+  connection_.extensions = std::move(*extensions);
   return {};
 }
 
@@ -491,7 +486,7 @@ Status Node::open_cluster() {
   founding.raft_address = options_.raft_adv_addr;
   founding.wants_vote = !options_.raft_non_voter;
   founding.expect = founders();
-  founding.awaits_backup = founding.expect > 0 && restore_.is_wanted();
+  founding.awaits_backup = founding.expect > 0 && !options_.auto_restore.empty();
   return cluster_->read_vote(std::move(founding), posix_file_system(), paths.founding())
       .with_context("failed to open store");
 }
@@ -545,18 +540,27 @@ bool Node::founds() const {
   return options_.is_alone() && may_found() && !cluster_->founder().is_bound();
 }
 
-void Node::open_handover() {
-  handover_ = backups_.make_handover(cluster_->options().raft_id);
-  if (!handover_) return;
-  restore_.take_over_with(*handover_);
-  // Before the services that it uses, whichever have started by then.
-  teardown_.add(Phase::kClients, [this] { handover_->stop(is_archived_); });
+restore::Context Node::restore_context() const {
+  return {.files = posix_file_system(),
+          .clock = clock_,
+          .connection = connection_,
+          .environment = process_environment(),
+          .stop = start_stop_.get_token(),
+          .release = kRelease,
+          .directory = options_.data_directory,
+          .backup_file = options_.auto_backup,
+          .restore_file = options_.auto_restore,
+          .recipients = options_.auto_backup_recipient,
+          .identity_file = options_.auto_backup_identity,
+          .database = options_.database,
+          .has_history = options_.history != Nanos::zero(),
+          .is_voter = !options_.raft_non_voter};
 }
 
 Status Node::open_store() {
   Result<replica::Store::Options> store = store_options(options_);
   if (!store.ok()) return store.error();
-  store->connection.extensions = extensions_;
+  store->connection.extensions = connection_.extensions;
   store->read_connections_max = shares_.readers;
   store->budget = &budget_;
   store->level_max = level_max();
@@ -604,8 +608,8 @@ Status Node::open_store() {
   if (const auto& done = store_->options().recovery) {
     log("store", "node recovered successfully using {}", done->file);
   }
-  if (!extensions_.empty()) {
-    log("db", "loaded extensions: {}", fmt::join(sqlite::names_of(extensions_), ", "));
+  if (!connection_.extensions.empty()) {
+    log("db", "loaded extensions: {}", fmt::join(sqlite::names_of(connection_.extensions), ", "));
   }
   return {};
 }
@@ -635,10 +639,15 @@ Status Node::open_to_all() {
   history::Service& history = history_.start(*store_);
   teardown_.add(Phase::kServices, [this] { history_.stop(); });
   teardown_.add(Phase::kThreads, [this] { history_.join(); });
-  if (handover_) {
-    handover_->start({*store_, *cluster_, *queue_,
-                      std::bind_front(&AutomaticBackups::archive_writes, &backups_)});
-  }
+  const auto refuse_writes = [this](const std::string& why) {
+    cluster_->end_writes(why);
+    queue_->refuse_new();
+  };
+  const auto has_queued_writes = [this] {
+    return !queue_->is_idle() || store_->database().applied_index() < queue_->applied_index();
+  };
+  restore_.open({*store_, history_.recorder(), [this](bool has) { cluster_->set_has_backup(has); },
+                 refuse_writes, has_queued_writes});
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber, history, services_->live_queries});
   return {};

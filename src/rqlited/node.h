@@ -5,12 +5,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "api/auth/credentials.h"
 #include "api/http/api.h"
+#include "api/monitoring/backups.h"
 #include "api/monitoring/components.h"
 #include "cluster/port/cluster.h"
 #include "common/base/clock.h"
@@ -18,14 +20,11 @@
 #include "common/base/memory_budget.h"
 #include "common/net/server.h"
 #include "common/net/tls_context.h"
-#include "rqlited/auto_restore.h"
-#include "rqlited/automatic_backups.h"
 #include "rqlited/captured_changes.h"
 #include "rqlited/drain.h"
 #include "rqlited/exported_metrics.h"
 #include "rqlited/flags/node_options.h"
 #include "rqlited/flags/options.h"
-#include "rqlited/handover_service.h"
 #include "rqlited/process_status.h"
 #include "rqlited/profiles.h"
 #include "rqlited/recorded_history.h"
@@ -40,6 +39,7 @@
 #include "rqlited/teardown.h"
 #include "rqlited/users_file.h"
 #include "services/queue/write_queue.h"
+#include "services/restore/service.h"
 #include "storage/replica/members/identity.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/extensions.h"
@@ -103,7 +103,7 @@ class Node final : private Drain::Node {
   Status start_profiles();
   Status read_peers();
   Status needs_earlier_release(const std::string& why);
-  Status prepare_restore(const std::function<bool()>& stop_is_wanted);
+  Status prepare_restore();
   Status open_api();
   // The components that report on themselves, in the order of their lines in /metrics.
   [[nodiscard]] monitoring::Components monitored() const;
@@ -128,12 +128,12 @@ class Node final : private Drain::Node {
   [[nodiscard]] std::uint64_t founders() const;
   // Whether this node, if it is new, founds a cluster by itself.
   [[nodiscard]] bool founds() const;
-  void open_handover();
+  [[nodiscard]] restore::Context restore_context() const;
   Status open_store();
   // Gives clients and other nodes access to the store.
   Status open_to_all();
   void export_metrics();
-  void finish_start(const std::function<bool()>& stop_is_wanted);
+  void finish_start();
   [[nodiscard]] transactions::Host::Limits transaction_limits() const;
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
   void start_scrub(const scrub::Scrubber::Done& done);
@@ -170,7 +170,8 @@ class Node final : private Drain::Node {
   std::optional<UsersFile> users_file_;
   std::optional<TokenKeysFile> token_keys_file_;
   std::optional<snapshot::DirectoryLock> lock_;  // until the store takes it
-  sqlite::Extensions extensions_;
+  sqlite::ConnectionSettings connection_;        // only the extensions
+  std::stop_source start_stop_;
   PeersFile peers_;
   // If this node bootstraps a cluster alone. A handover needs the ID before the store opens.
   const std::string new_cluster_id_ = replica::make_cluster_id();
@@ -178,7 +179,6 @@ class Node final : private Drain::Node {
   bool has_cluster_ = false;
   std::atomic<bool> has_started_{false};
   bool has_stopped_ = false;
-  bool is_archived_ = false;  // set by a stop that leaves no write behind
   bool has_failed_to_leave_ = false;
   bool was_removed_ = false;
   std::atomic<std::optional<OtherRelease>> other_release_;
@@ -199,9 +199,8 @@ class Node final : private Drain::Node {
   std::unique_ptr<queue::WriteQueue> queue_;
   std::unique_ptr<Discovery> discovery_;  // null: no -disco-mode
   Clustering* clustering_ = nullptr;      // set while get_into_cluster() runs
-  AutomaticBackups backups_{options_, clock_};
-  std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
-  AutoRestore restore_{options_, extensions_, clock_};
+  restore::Service restore_{restore_context()};
+  const monitoring::Backups monitored_backups_{restore_, clock_};
   ExportedMetrics exported_{options_, clock_};
   ScheduledJobs jobs_{options_.jobs, clock_};
   SecondCluster second_cluster_;

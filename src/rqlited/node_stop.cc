@@ -34,12 +34,11 @@ void Node::stop_for_other_release() {
 
 bool Node::stop(const Drain::Options& options, bool completes_archive) {
   if (std::exchange(has_stopped_, true)) return true;
-  Drain::Archive* const archive = completes_archive ? backups_.begin_stop() : nullptr;
+  Drain::Archive* const archive = completes_archive ? restore_.begin_stop() : nullptr;
   Pause sleeper(clock_);
   // Without a queue, the node has accepted no request.
   const bool is_complete = !queue_ || Drain(*this, archive, clock_, sleeper, options).run();
-  // A node that has served no client may still have writes of an earlier start.
-  is_archived_ = archive != nullptr ? is_complete : !has_cluster_ && !queue_;
+  restore_.end_handover(is_complete, has_cluster_);  // before the services that it uses
   teardown_.run();
   exported_.send_last();
   return is_complete;

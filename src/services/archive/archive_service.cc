@@ -230,7 +230,8 @@ Status ArchiveService::verify(backup::Storage& storage, const std::string& name,
     bases.erase(bases.begin());
   }
   Status outcome;
-  verify_replays(reader, *found, bases, {path, deps_.replay, deps_.storage.free_bytes_min}, restore,
+  verify_replays(reader, *found, bases,
+                 {deps_.storage.files, path, deps_.replay, deps_.storage.free_bytes_min}, restore,
                  [&](const Result<std::string>& each) {
                    if (each.ok()) log("uploader", "verified {}", *each);
                    if (outcome.ok()) outcome = each.status();

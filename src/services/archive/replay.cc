@@ -15,9 +15,9 @@ namespace {
 constexpr std::uint64_t kChecksumPieceBytes = 1 << 20;
 constexpr std::uint64_t kEntriesPerSpaceCheck = 64;
 
-Result<std::string> sha256_of_file(const std::string& path, history::Progress& progress) {
-  const Result<std::unique_ptr<File>> file =
-      posix_file_system().open(path, FileSystem::Open::kReadOnly);
+Result<std::string> sha256_of_file(const ReplayTarget& target, history::Progress& progress) {
+  const std::string& path = target.path;
+  const Result<std::unique_ptr<File>> file = target.files.open(path, FileSystem::Open::kReadOnly);
   if (!file.ok()) return file.error();
   const Result<std::uint64_t> size = (*file)->size();
   if (!size.ok()) return size.error();
@@ -30,12 +30,13 @@ Result<std::string> sha256_of_file(const std::string& path, history::Progress& p
   return checksum.finish();
 }
 
-// Also checks that it describes the file at `path`.
-Result<history::Base> read_base(const Reader& reader, const Plan& plan, const std::string& path) {
+// Also checks that it describes the target's file.
+Result<history::Base> read_base(const Reader& reader, const Plan& plan,
+                                const ReplayTarget& target) {
   const std::string name = reader.bucket().path_of(*plan.base);
   const Result<BaseContent> content = read_base_content(reader, plan);
   if (!content.ok()) return content.error();
-  const Result<std::string> sha256 = sha256_of_file(path, reader.progress);
+  const Result<std::string> sha256 = sha256_of_file(target, reader.progress);
   if (!sha256.ok()) return sha256.error();
   if (*sha256 == content->sha256) return content->start;
   return invalid(fmt::format("{} is truncated or altered: its checksum is not the one in {}",
@@ -43,7 +44,7 @@ Result<history::Base> read_base(const Reader& reader, const Plan& plan, const st
 }
 
 Status check_free_space(const ReplayTarget& target) {
-  const Result<std::uint64_t> free = posix_file_system().free_bytes(parent_directory(target.path));
+  const Result<std::uint64_t> free = target.files.free_bytes(parent_directory(target.path));
   if (!free.ok() || *free >= target.free_bytes_min) return free.status();
   return {Code::kDiskFull, "there is no disk space to replay the archived writes"};
 }
@@ -91,11 +92,11 @@ std::string Replayed::text(const Plan& plan) const {
 }
 
 Result<Replayed> replay(const Reader& reader, const Plan& plan, const ReplayTarget& target) {
-  RETURN_IF_ERROR(remove_side_files(target.path));  // of a process that was killed
-  const Result<history::Base> base = read_base(reader, plan, target.path);
+  RETURN_IF_ERROR(remove_side_files(target));  // of a process that was killed
+  const Result<history::Base> base = read_base(reader, plan, target);
   if (!base.ok()) return base.error();
   Result<Replayed> done = replay_on(*base, reader, plan, target);
-  RETURN_IF_ERROR(remove_side_files(target.path));
+  RETURN_IF_ERROR(remove_side_files(target));
   return done;
 }
 
@@ -106,9 +107,9 @@ Result<BaseContent> read_base_content(const Reader& reader, const Plan& plan) {
   return content.ok() ? content : content.error().with_context(reader.bucket().path_of(*plan.base));
 }
 
-Status remove_side_files(const std::string& path) {
-  RETURN_IF_ERROR(posix_file_system().remove(path + "-wal"));
-  return posix_file_system().remove(path + "-shm");
+Status remove_side_files(const ReplayTarget& target) {
+  RETURN_IF_ERROR(target.files.remove(target.path + "-wal"));
+  return target.files.remove(target.path + "-shm");
 }
 
 }  // namespace rqlite::archive

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "services/archive/content.h"
 #include "services/archive/plan.h"
@@ -14,6 +15,7 @@ namespace rqlite::archive {
 
 // Where and how writes are replayed.
 struct ReplayTarget {
+  FileSystem& files;
   std::string path;  // of the database file
   history::Replayer::Options options;
   std::uint64_t free_bytes_min = 0;  // stay free on its disk
@@ -37,6 +39,6 @@ Result<Replayed> replay(const Reader& reader, const Plan& plan, const ReplayTarg
 Result<BaseContent> read_base_content(const Reader& reader, const Plan& plan);
 
 // Removes the files that SQLite keeps beside a database.
-Status remove_side_files(const std::string& path);
+Status remove_side_files(const ReplayTarget& target);
 
 }  // namespace rqlite::archive

@@ -108,7 +108,7 @@ class Verification {
 
   Result<TableSums> sums() {
     Result<TableSums> read = read_sums(target_, reader_.progress);
-    RETURN_IF_ERROR(remove_side_files(target_.path));
+    RETURN_IF_ERROR(remove_side_files(target_));
     return read;
   }
 

@@ -1,4 +1,4 @@
-#include "rqlited/store_copy.h"
+#include "services/restore/store_copy.h"
 
 #include <chrono>
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "storage/sqlite/files/file_check.h"
 #include "storage/sqlite/maintenance.h"
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 namespace {
 
 using namespace std::chrono_literals;
@@ -109,4 +109,4 @@ Status StoreCopy::read_all(Source& source, const backup::OnPiece& take) {
                         });
 }
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

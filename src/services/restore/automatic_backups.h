@@ -4,33 +4,26 @@
 #include <memory>
 #include <optional>
 
-#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
-#include "common/json/json_tree.h"
-#include "rqlited/drain.h"
-#include "rqlited/flags/options.h"
-#include "rqlited/handover_service.h"
 #include "services/archive/archive_service.h"
 #include "services/backup/backup_service.h"
 #include "services/history/recorder.h"
+#include "services/restore/context.h"
+#include "services/restore/final_upload.h"
+#include "services/restore/handover_service.h"
 #include "storage/raft/types.h"
 
-namespace rqlite::replica {
-class Store;
-}  // namespace rqlite::replica
-
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 
 // -auto-backup.
 //
-// Threads: the main thread, except that add_to() and archive_writes() may run on any.
-class AutomaticBackups final : private Drain::Archive {
+// Threads: the main thread, except that report() and archive_writes() may run on any.
+class AutomaticBackups final : private FinalUpload {
  public:
-  // Both must outlive *this.
-  AutomaticBackups(const Options& options, const Clock& clock);
+  explicit AutomaticBackups(const Context& context);  // which must outlive *this
   ~AutomaticBackups() override { stop(); }
   AutomaticBackups(const AutomaticBackups&) = delete;
   AutomaticBackups& operator=(const AutomaticBackups&) = delete;
@@ -50,13 +43,17 @@ class AutomaticBackups final : private Drain::Archive {
 
   // Call this when a stop begins. Returns the archive that the stop must complete. Without one, it
   // returns null and interrupts the backups.
-  Drain::Archive* begin_stop();
+  FinalUpload* begin_stop();
   void stop();
 
-  // For /status, /metrics and /debug/vars.
-  void add_to(json::JsonTree& tree) const EXCLUDES(mutex_);
-  void add_to(monitoring::MetricsText& text) const EXCLUDES(mutex_);
-  void add_to(monitoring::CounterMaps& maps) const EXCLUDES(mutex_);
+  struct Report {
+    const backup::BackupConfig& config;
+    backup::UploadReport uploads;
+    std::optional<backup::Verification> verification;
+    std::optional<archive::ArchiveService::Report> archive;
+  };
+  // Nullopt: there are no backups.
+  [[nodiscard]] std::optional<Report> report() const EXCLUDES(mutex_);
 
  private:
   // Null: there are no backups.
@@ -67,16 +64,14 @@ class AutomaticBackups final : private Drain::Archive {
   bool has_acknowledged_writes() override;
   Status complete(TimePoint deadline) override { return archive_writes(deadline); }
   void interrupt_backups();
-  void add_archive_to(json::JsonTree& status) const;
-  void add_archive_to(monitoring::MetricsText& text) const;
 
-  const Options& options_;
+  const Context& context_;
   const Clock& clock_;
   replica::Store* store_ = nullptr;  // set with the archive
   raft::Index last_acknowledged_;    // at most, when the stop began
   std::optional<backup::BackupConfig> config_;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
-  // Null without the key "history". Set before `service_`, which makes them visible to add_to().
+  // Null without the key "history". Set before `service_`, which makes them visible to report().
   std::shared_ptr<Pause> archive_pause_;
   std::unique_ptr<backup::Database> archived_;
   std::unique_ptr<archive::ArchiveService> archive_;
@@ -85,4 +80,4 @@ class AutomaticBackups final : private Drain::Archive {
   std::shared_ptr<backup::BackupService> service_ GUARDED_BY(mutex_);
 };
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -2,30 +2,20 @@
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
-#include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
-#include "rqlited/backup_download.h"
-#include "rqlited/flags/options.h"
-#include "rqlited/handover_service.h"
 #include "services/backup/config.h"
+#include "services/restore/backup_download.h"
+#include "services/restore/context.h"
+#include "services/restore/handover_service.h"
 #include "storage/snapshot/database_files.h"
 
-namespace rqlite::port {
-class Cluster;
-}  // namespace rqlite::port
-
-namespace rqlite::replica {
-class Store;
-}  // namespace rqlite::replica
-
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 
 // -auto-restore: a new cluster begins with a backup.
 //
@@ -33,19 +23,22 @@ namespace rqlite::rqlited {
 // before it is there, whichever nodes fail, restart or join. Meanwhile each voter with the flag
 // downloads the backup and keeps it in a folder of its data directory. The leader loads it into all
 // members. A leader that does not have it hands over to a member that has it
-// (Cluster::set_has_backup()).
+// (OpenNode::announce_backup).
 //
 // Failure: a node that founds a cluster alone downloads the backup first, so a failure can still
 // end its start. All other failures are logged, shown by /readyz, and tried again.
 //
-// Threads: the main thread, except that add_to() may run on any.
+// Threads: the main thread, except that counters() may run on any.
 class AutoRestore {
  public:
-  // All must outlive *this. `extensions` is not read before a download.
-  AutoRestore(const Options& options, const sqlite::Extensions& extensions, const Clock& clock);
+  struct Counters {
+    BackupDownload::Counters downloads;
+    std::atomic<std::uint64_t> done{0};
+    std::atomic<std::uint64_t> failed{0};
+    std::atomic<std::uint64_t> skipped{0};
+  };
 
-  // Whether a cluster that this node founds begins with a backup.
-  [[nodiscard]] bool is_wanted() const { return !options_.auto_restore.empty(); }
+  explicit AutoRestore(const Context& context);  // which must outlive *this
 
   // Reads the configuration. For a node without data that may found a cluster. The error is fatal.
   Status prepare();
@@ -53,21 +46,21 @@ class AutoRestore {
   void take_over_with(HandoverService& handover) { handover_ = &handover; }
   // After prepare(): whether the newest archived writes ran with another SQLite. False if that
   // cannot be read; the download then says why. Ends early when a stop is wanted.
-  [[nodiscard]] bool has_archive_of_other_sqlite(const std::function<bool()>& stop_is_wanted) const;
+  [[nodiscard]] bool has_archive_of_other_sqlite() const;
   // Downloads the backup. For a node that is about to found a cluster alone. Ends early when a stop
   // is wanted. The error is fatal.
-  Status download(const std::string& cluster, const std::function<bool()>& stop_is_wanted);
+  Status download(const std::string& cluster);
   [[nodiscard]] bool has_backup() const { return has_backup_; }
 
   // Blocks until the cluster has its data, this node is no member, or a stop is wanted. For all
   // members, with or without the flag.
-  void run(replica::Store& store, port::Cluster& cluster,
-           const std::function<bool()>& stop_is_wanted);
+  void run(const OpenNode& node);
 
-  // For /debug/vars.
-  void add_to(monitoring::CounterMaps& maps) const;
+  [[nodiscard]] const Counters& counters() const { return counters_; }
 
  private:
+  [[nodiscard]] bool is_wanted() const { return !context_.restore_file.empty(); }
+  [[nodiscard]] bool stop_is_wanted() const { return context_.stop.stop_requested(); }
   [[nodiscard]] std::string file() const { return paths_.restore() + "/backup.sqlite"; }
   Status read_config();
   void begin_download(const std::string& cluster);
@@ -85,8 +78,7 @@ class AutoRestore {
   static void explain(replica::Store& store, const std::string& why);
   void remove_files();
 
-  const Options& options_;
-  const sqlite::Extensions& extensions_;
+  const Context& context_;
   const Clock& clock_;
   const snapshot::DatabaseFiles paths_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
@@ -107,10 +99,7 @@ class AutoRestore {
   bool begins_empty_ = false;
   bool told_of_leader_ = false;
 
-  BackupDownload::Counters downloads_;
-  std::atomic<std::uint64_t> restores_{0};
-  std::atomic<std::uint64_t> failed_restores_{0};
-  std::atomic<std::uint64_t> skipped_restores_{0};
+  Counters counters_;
 };
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -15,9 +15,9 @@
 #include "services/backup/config.h"
 #include "services/backup/storage_pool.h"
 #include "services/history/progress.h"
-#include "storage/sqlite/extensions.h"
+#include "services/restore/context.h"
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 
 // Where the backup::Origin is noted, beside the downloaded one.
 inline std::string origins_path(const std::string& path) { return path + ".origins"; }
@@ -34,10 +34,9 @@ class BackupDownload {
   // Runs before the download, on the same thread, and may fail it. Null: there is no handover.
   using TakeOver = std::function<Status(backup::StoragePool&)>;
 
-  // Begins. There is a file at `path` only when all of the backup is in it. `clock` and `counters`
-  // must outlive *this. The file at `identity_path` is read only if the backup is encrypted.
-  BackupDownload(backup::RestoreConfig config, std::string identity_path,
-                 sqlite::Extensions extensions, std::string path, const Clock& clock,
+  // Begins. There is a file at `path` only when all of the backup is in it. `context` and
+  // `counters` must outlive *this. The private key is read only if the backup is encrypted.
+  BackupDownload(const Context& context, backup::RestoreConfig config, std::string path,
                  Counters& counters, TakeOver take_over);
   // Cancels the download.
   ~BackupDownload();
@@ -63,11 +62,9 @@ class BackupDownload {
   Status check_keys_and_engine(const archive::Reader& reader);
   Status replay(const archive::Reader& reader, const archive::Plan& plan, const std::string& path);
 
+  const Context& context_;
   const backup::RestoreConfig config_;
-  const std::string identity_path_;
-  const sqlite::Extensions extensions_;
   const std::string path_;
-  const Clock& clock_;
   Counters& counters_;
   backup::StoragePool storages_;
   history::Progress progress_;
@@ -80,4 +77,4 @@ class BackupDownload {
   Thread thread_;
 };
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -16,7 +16,7 @@ namespace rqlite::replica {
 class Store;
 }  // namespace rqlite::replica
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 
 // Copies of a store's database for automatic backups, while writes continue.
 class StoreCopy final : public backup::Database {
@@ -48,4 +48,4 @@ class StoreCopy final : public backup::Database {
   const OnCopy on_copy_;
 };
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -1,4 +1,4 @@
-#include "rqlited/backup_download.h"
+#include "services/restore/backup_download.h"
 
 #include <memory>
 #include <utility>
@@ -9,14 +9,13 @@
 #include "common/base/log.h"
 #include "common/base/random.h"
 #include "common/json/config.h"
-#include "rqlited/version.h"
 #include "services/archive/replay.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
 #include "storage/sqlite/files/file_check.h"
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 namespace {
 
 backup::Origin origin_of(const backup::RestoreConfig& config, const archive::Plan& plan,
@@ -29,17 +28,14 @@ backup::Origin origin_of(const backup::RestoreConfig& config, const archive::Pla
 
 }  // namespace
 
-BackupDownload::BackupDownload(backup::RestoreConfig config, std::string identity_path,
-                               sqlite::Extensions extensions, std::string path, const Clock& clock,
-                               Counters& counters, TakeOver take_over)
-    : config_(std::move(config)),
-      identity_path_(std::move(identity_path)),
-      extensions_(std::move(extensions)),
+BackupDownload::BackupDownload(const Context& context, backup::RestoreConfig config,
+                               std::string path, Counters& counters, TakeOver take_over)
+    : context_(context),
+      config_(std::move(config)),
       path_(std::move(path)),
-      clock_(clock),
       counters_(counters),
       storages_(config_.place, archive::kParallelDownloads,
-                {posix_file_system(), clock, process_environment(),
+                {context_.files, context_.clock, context_.environment,
                  std::to_string(random_from_system())}),
       thread_("restore", [this, take_over = std::move(take_over)] {
         Status status = run(take_over);
@@ -59,9 +55,9 @@ std::optional<Status> BackupDownload::outcome() {
 }
 
 Status BackupDownload::run(const TakeOver& take_over) {
-  FileSystem& files = posix_file_system();
+  FileSystem& files = context_.files;
   const std::string place = text_of(config_.place);
-  const TimePoint began = clock_.now();
+  const TimePoint began = context_.clock.now();
   if (const Status usable = backup::check_credentials(config_.place, files); !usable.ok()) {
     return usable.with_context("failed to create storage client");
   }
@@ -69,7 +65,7 @@ Status BackupDownload::run(const TakeOver& take_over) {
   const std::string part = path_ + ".part";
   const auto identities = [&] {
     has_found_data_ = true;
-    return backup::read_identities(files, identity_path_);
+    return backup::read_identities(files, context_.identity_file);
   };
   const archive::Reader reader{storages_.all(), name_of(config_.place), identities, progress_};
   if (take_over) {
@@ -89,8 +85,9 @@ Status BackupDownload::run(const TakeOver& take_over) {
     plan = std::move(*made);
     return plan.backup;
   };
-  const Result<backup::Downloaded> done = backup::download(
-      config_, storages_.front(), identities, files, clock_, storages_.sleeper(), part, choose);
+  const Result<backup::Downloaded> done =
+      backup::download(config_, storages_.front(), identities, files, context_.clock,
+                       storages_.sleeper(), part, choose);
   if (!done.ok()) {
     const Code code = done.error().code();
     if (config_.continue_if_missing && (code == Code::kFailed || code == Code::kInvalid)) {
@@ -107,7 +104,7 @@ Status BackupDownload::run(const TakeOver& take_over) {
   counters_.done++;
   counters_.bytes += done->bytes;
   log("downloader", "downloaded {} from {} in {}", format_bytes(done->bytes), place,
-      format_duration(clock_.now() - began));
+      format_duration(context_.clock.now() - began));
   for (const std::string& each : plan.warnings) warn("downloader", "{}", each);
   if (const Status replayed = plan.base ? replay(reader, plan, part) : Status(); !replayed.ok()) {
     (void)files.remove(part);  // the next attempt overwrites it
@@ -134,24 +131,23 @@ Status BackupDownload::check_keys_and_engine(const archive::Reader& reader) {
   if (!base.ok()) return base.error().code() == Code::kInvalid ? base.error() : Status();
   // Even without archived writes, because the cluster before may still add some.
   const Result<history::Engine> engine =
-      history::Engine::of(kRelease, {.extensions = extensions_}, posix_file_system());
+      history::Engine::of(context_.release, context_.connection, context_.files);
   return engine.ok() ? engine->can_replay(base->start.engine) : engine.error();
 }
 
 Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan& plan,
                               const std::string& path) {
-  const sqlite::ConnectionSettings connection{.extensions = extensions_};
+  const sqlite::ConnectionSettings& connection = context_.connection;
   const Result<history::Engine> engine =
-      history::Engine::of(kRelease, connection, posix_file_system());
+      history::Engine::of(context_.release, connection, context_.files);
   if (!engine.ok()) return engine.error();
   const Result<archive::Replayed> done =
-      archive::replay(reader, plan, {path, {connection, *engine}});
+      archive::replay(reader, plan, {context_.files, path, {connection, *engine}});
   if (!done.ok()) return done.error();
   is_verified_ = true;
   log("downloader", "{}", done->text(plan));
   // A restart takes the file as it finds it.
-  const Result<std::unique_ptr<File>> file =
-      posix_file_system().open(path, FileSystem::Open::kExisting);
+  const Result<std::unique_ptr<File>> file = context_.files.open(path, FileSystem::Open::kExisting);
   return file.ok() ? (*file)->sync_data() : file.error();
 }
 
@@ -161,4 +157,4 @@ std::string BackupDownload::progress() {
   return fmt::format("{}, {}%", report.phase, 100 * report.done / report.total);
 }
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -13,20 +13,9 @@
 #include "services/archive/handover.h"
 #include "services/backup/config.h"
 #include "services/backup/storage_pool.h"
+#include "services/restore/context.h"
 
-namespace rqlite::port {
-class Cluster;
-}  // namespace rqlite::port
-
-namespace rqlite::queue {
-class WriteQueue;
-}  // namespace rqlite::queue
-
-namespace rqlite::replica {
-class Store;
-}  // namespace rqlite::replica
-
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 
 // Connects archive::Handover to a node, for the key "handover" of -auto-backup.
 //
@@ -34,9 +23,9 @@ namespace rqlite::rqlited {
 // take(), and any is_superseded().
 class HandoverService final : private archive::Handover::Node {
  public:
-  // `names` lacks the cluster. `clock` must outlive *this.
+  // `names` lacks the cluster. `context` must outlive *this.
   HandoverService(const backup::BackupConfig& config, archive::Handover::Names names,
-                  const Clock& clock);
+                  const Context& context);
   ~HandoverService() override { stop(false); }
   HandoverService(const HandoverService&) = delete;
   HandoverService& operator=(const HandoverService&) = delete;
@@ -47,9 +36,7 @@ class HandoverService final : private archive::Handover::Node {
   Status take(const std::string& cluster, backup::StoragePool& storages, Nanos timeout);
 
   struct Parts {
-    replica::Store& store;  // these must outlive the call of stop()
-    port::Cluster& cluster;
-    queue::WriteQueue& queue;
+    const OpenNode& node;
     std::function<Status(TimePoint)> archive_writes;  // those that are applied
   };
   // Call this before clients can write. Waits briefly for the first poll.
@@ -70,6 +57,7 @@ class HandoverService final : private archive::Handover::Node {
   const std::string place_;
   const std::string name_;  // of the backups
   const archive::Handover::Names names_;
+  const Context& context_;
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
@@ -86,4 +74,4 @@ class HandoverService final : private archive::Handover::Node {
   Thread thread_;
 };
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -1,18 +1,16 @@
-#include "rqlited/handover_service.h"
+#include "services/restore/handover_service.h"
 
 #include <chrono>
 #include <utility>
 
-#include "cluster/port/cluster.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/result.h"
 #include "common/json/config.h"
 #include "services/backup/succession.h"
-#include "services/queue/write_queue.h"
 #include "storage/replica/store.h"
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 namespace {
 
 using archive::Handover;
@@ -29,13 +27,14 @@ Handover::Names with_cluster(Handover::Names names, std::string cluster) {
 }  // namespace
 
 HandoverService::HandoverService(const backup::BackupConfig& config, Handover::Names names,
-                                 const Clock& clock)
+                                 const Context& context)
     : place_(text_of(config.place)),
       name_(name_of(config.place)),
       names_(std::move(names)),
-      clock_(clock),
-      pause_(std::make_shared<Pause>(clock)),
-      storage_(config.place, 1, {posix_file_system(), clock, process_environment(), names_.member}),
+      context_(context),
+      clock_(context.clock),
+      pause_(std::make_shared<Pause>(clock_)),
+      storage_(config.place, 1, {context_.files, clock_, context_.environment, names_.member}),
       thread_("handover", [this] { run(); }) {}
 
 Status HandoverService::take(const std::string& cluster, backup::StoragePool& storages,
@@ -97,14 +96,14 @@ void HandoverService::run() {
 
 Status HandoverService::poll() {
   if (!handover_) {
-    replica::Store& store = parts_->store;
+    replica::Store& store = parts_->node.store;
     std::string cluster;
     pause_->change([&] { cluster = taken_for_; });
     if (cluster.empty() && !store.view().awaits_backup()) cluster = store.member().cluster_id();
     if (cluster.empty()) return {};
     Handover::Names names = with_cluster(names_, cluster);
     for (const backup::Version& origin :
-         backup::read_versions(posix_file_system(), store.paths().backup_origins())) {
+         backup::read_versions(context_.files, store.paths().backup_origins())) {
       if (origin.index == 0)
         names.replaced.push_back(origin.cluster);  // recovered with a peers file
     }
@@ -115,20 +114,19 @@ Status HandoverService::poll() {
 
 void HandoverService::end_writes(const std::string& why) {
   is_superseded_ = true;
-  parts_->cluster.end_writes(why);
-  parts_->queue.refuse_new();
-  parts_->store.database().end_writes();
+  parts_->node.refuse_writes(why);
+  parts_->node.store.database().end_writes();
 }
 
 Status HandoverService::archive_writes(TimePoint deadline) {
-  replica::Database& database = parts_->store.database();
-  while (!parts_->queue.is_idle() || database.applied_index() < parts_->queue.applied_index()) {
+  replica::Database& database = parts_->node.store.database();
+  while (parts_->node.has_queued_writes()) {
     if (clock_.now() >= deadline || !pause_->sleep(kLookAtNodeEvery)) {
       return {Code::kDeadline, "queued writes are left"};
     }
   }
-  if (parts_->store.view().awaits_backup()) return {};
-  if (parts_->store.member().is_leader()) {
+  if (parts_->node.store.view().awaits_backup()) return {};
+  if (parts_->node.store.member().is_leader()) {
     // It waits for the writes that were on their way, and for those of earlier leaders.
     const Awaited<Status> applied(pause_);
     database.hold_writes([done = applied.taker()](const Result<replica::WriteGate::Hold>& hold) {
@@ -140,4 +138,4 @@ Status HandoverService::archive_writes(TimePoint deadline) {
   return parts_->archive_writes(deadline);
 }
 
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -1,17 +1,14 @@
-#include "rqlited/auto_restore.h"
+#include "services/restore/auto_restore.h"
 
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <utility>
 #include <vector>
 
-#include "cluster/port/cluster.h"
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/json/config.h"
-#include "rqlited/start/stop_watch.h"
 #include "services/archive/replay.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
@@ -19,7 +16,7 @@
 #include "storage/replica/store.h"
 #include "storage/sqlite/maintenance.h"
 
-namespace rqlite::rqlited {
+namespace rqlite::restore {
 namespace {
 
 using namespace std::chrono_literals;
@@ -40,18 +37,16 @@ constexpr const char* kDownloadFailed = "failed to download auto-restore file";
 
 }  // namespace
 
-AutoRestore::AutoRestore(const Options& options, const sqlite::Extensions& extensions,
-                         const Clock& clock)
-    : options_(options),
-      extensions_(extensions),
-      clock_(clock),
-      paths_(options.data_directory),
-      pause_(std::make_shared<Pause>(clock)),
+AutoRestore::AutoRestore(const Context& context)
+    : context_(context),
+      clock_(context.clock),
+      paths_(context.directory),
+      pause_(std::make_shared<Pause>(clock_)),
       pause_after_failure_(kRestorePauseMin) {}
 
 Status AutoRestore::read_config() {
-  Result<backup::RestoreConfig> config = backup::read_restore_config(
-      options_.auto_restore, posix_file_system(), process_environment());
+  Result<backup::RestoreConfig> config =
+      backup::read_restore_config(context_.restore_file, context_.files, context_.environment);
   if (!config.ok()) return config.error().with_context(kDownloadFailed);
   config_ = std::move(*config);
   return {};
@@ -59,19 +54,19 @@ Status AutoRestore::read_config() {
 
 Status AutoRestore::prepare() {
   // Of a start that did not get as far as founding a cluster.
-  RETURN_IF_ERROR(posix_file_system().remove_all(paths_.restore()));
+  RETURN_IF_ERROR(context_.files.remove_all(paths_.restore()));
   return is_wanted() ? read_config() : Status();
 }
 
-bool AutoRestore::has_archive_of_other_sqlite(const std::function<bool()>& stop_is_wanted) const {
+bool AutoRestore::has_archive_of_other_sqlite() const {
   if (!config_) return false;
-  FileSystem& files = posix_file_system();
-  backup::StoragePool storages(config_->place, 1, {files, clock_, process_environment()});
-  const StopWatch watch(stop_is_wanted, [&storages] { storages.cancel(); });
+  FileSystem& files = context_.files;
+  backup::StoragePool storages(config_->place, 1, {files, clock_, context_.environment});
+  const std::stop_callback on_stop(context_.stop, [&storages] { storages.cancel(); });
   history::Progress progress;
   const archive::Reader reader{
       storages.all(), name_of(config_->place),
-      [&] { return backup::read_identities(files, options_.auto_backup_identity); }, progress};
+      [&] { return backup::read_identities(files, context_.identity_file); }, progress};
   const Result<archive::Plan> plan =
       plan_restore(reader.bucket(), *config_, archive::Goal::of(*config_), "");
   if (!plan.ok() || !plan->base) return false;
@@ -87,8 +82,8 @@ void AutoRestore::begin_download(const std::string& cluster) {
       return handover_->take(cluster, storages, config_->timeout);
     };
   }
-  download_ = std::make_unique<BackupDownload>(*config_, options_.auto_backup_identity, extensions_,
-                                               file(), clock_, downloads_, std::move(take_over));
+  download_ = std::make_unique<BackupDownload>(context_, *config_, file(), counters_.downloads,
+                                               std::move(take_over));
   next_progress_ = clock_.now() + kRestoreProgressEvery;
 }
 
@@ -100,11 +95,10 @@ std::string AutoRestore::log_progress() {
   return text;
 }
 
-Status AutoRestore::download(const std::string& cluster,
-                             const std::function<bool()>& stop_is_wanted) {
+Status AutoRestore::download(const std::string& cluster) {
   if (!config_) return {};
   // For a replay. The store sets its own folder when it opens.
-  RETURN_IF_ERROR(posix_file_system().make_directories(paths_.restore()));
+  RETURN_IF_ERROR(context_.files.make_directories(paths_.restore()));
   sqlite::keep_temporary_files_in(paths_.restore());
   begin_download(cluster);
   std::optional<Status> outcome = download_->outcome();
@@ -124,22 +118,22 @@ Status AutoRestore::download(const std::string& cluster,
                          : outcome->with_context(kDownloadFailed).with_context(kDownloadFailed);
   if (!is_first_start && !config_->continue_on_failure) return why;
   log("rqlited", "{}, continuing with node startup anyway", why.text());
-  return posix_file_system().remove_all(paths_.restore());
+  return context_.files.remove_all(paths_.restore());
 }
 
-void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
-                      const std::function<bool()>& stop_is_wanted) {
+void AutoRestore::run(const OpenNode& node) {
+  replica::Store& store = node.store;
   // A node that was just admitted may not know the state of its cluster yet.
   while (store.member().waits() && !stop_is_wanted() && pause_->sleep(kRestoreLookEvery)) continue;
   if (!store.view().awaits_backup()) {
     if (is_wanted() && !store.member().waits()) {
       log("rqlited", "auto-restore requested, but data already exists in {}, skipping",
           paths_.directory);
-      if (config_) skipped_restores_++;  // another founder was faster
+      if (config_) counters_.skipped++;  // another founder was faster
     }
     return remove_files();
   }
-  const Result<bool> exists = posix_file_system().exists(file());
+  const Result<bool> exists = context_.files.exists(file());
   has_backup_ = exists.ok() && *exists;
   if (is_wanted() && !config_) {
     if (const Status status = read_config(); !status.ok()) explain(store, status.text());
@@ -148,7 +142,7 @@ void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
          store.member().membership().contains(store.member().raft_id()) && !stop_is_wanted()) {
     look_after_download(store);
     look_after_load(store);
-    cluster.set_has_backup(has_backup_ || load_);
+    node.announce_backup(has_backup_ || load_);
     if (!pause_->sleep(kRestoreLookEvery)) break;
   }
   download_.reset();
@@ -160,18 +154,18 @@ void AutoRestore::run(replica::Store& store, port::Cluster& cluster,
   }
   // If the download may fail, another member may have decided to begin without the backup.
   if (has_backup_ && config_ && !config_->continue_on_failure) remember_origin();
-  if (is_wanted() && !has_loaded_) skipped_restores_++;
+  if (is_wanted() && !has_loaded_) counters_.skipped++;
   remove_files();
 }
 
 void AutoRestore::remove_files() {
-  if (const Status removed = posix_file_system().remove_all(paths_.restore()); !removed.ok()) {
+  if (const Status removed = context_.files.remove_all(paths_.restore()); !removed.ok()) {
     log("store", "cannot remove the downloaded backup: {}", removed.text());
   }
 }
 
 void AutoRestore::remember_origin() {
-  FileSystem& files = posix_file_system();
+  FileSystem& files = context_.files;
   for (const backup::Version& origin : backup::read_versions(files, origins_path(file()))) {
     const Status added = backup::add_origin(files, paths_.backup_origins(), origin);
     if (!added.ok())
@@ -186,7 +180,7 @@ void AutoRestore::explain(replica::Store& store, const std::string& why) {
 
 void AutoRestore::look_after_download(replica::Store& store) {
   if (has_backup_ || load_ || gave_up_ || !config_) return;
-  if (options_.raft_non_voter) return;  // it will never lead
+  if (!context_.is_voter) return;  // it will never lead
   if (!download_) {
     if (clock_.now() < next_download_) return;
     store.view().explain_wait("this node is downloading it from " + text_of(config_->place));
@@ -252,7 +246,7 @@ void AutoRestore::look_after_load(replica::Store& store) {
 
 void AutoRestore::begin_load(replica::Store& store) {
   remember_origin();
-  FileSystem& files = posix_file_system();
+  FileSystem& files = context_.files;
   const std::string path = store.directory().scratch_path();
   // The load takes away its file, even if it fails. Where a file cannot have two names, this node
   // must then download the backup again.
@@ -281,13 +275,13 @@ void AutoRestore::loaded(replica::Store& store, const Status& status) {
     if (begins_empty_) {
       log("store", "the cluster begins with an empty database");
     } else {
-      restores_++;
+      counters_.done++;
       log("store", "node auto-restored successfully from {}", file());
     }
     return;
   }
   if (!store.view().awaits_backup()) return;  // a client has loaded another database
-  failed_restores_++;
+  counters_.failed++;
   explain(store, "failed to auto-restore from " + file() + ": " + status.text());
   if (status.code() == Code::kInvalid) {
     has_backup_ = false;  // the storage may have a better one later
@@ -297,13 +291,4 @@ void AutoRestore::loaded(replica::Store& store, const Status& status) {
   pause_after_failure_ = std::min(2 * pause_after_failure_, kRestorePauseMax);
 }
 
-void AutoRestore::add_to(monitoring::CounterMaps& maps) const {
-  monitoring::put(maps["downloader"], {{"num_downloads_ok", downloads_.done},
-                                       {"num_downloads_fail", downloads_.failed},
-                                       {"download_bytes", downloads_.bytes}});
-  monitoring::put(maps["store"], {{"num_auto_restores", restores_},
-                                  {"num_auto_restores_failed", failed_restores_},
-                                  {"num_auto_restores_skipped", skipped_restores_}});
-}
-
-}  // namespace rqlite::rqlited
+}  // namespace rqlite::restore

@@ -1,0 +1,173 @@
+#include "services/restore/automatic_backups.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "cluster/peer/peer_protocol.h"
+#include "common/base/file_system.h"
+#include "common/base/log.h"
+#include "common/json/config.h"
+#include "services/backup/succession.h"
+#include "services/restore/store_copy.h"
+#include "storage/replica/store.h"
+#include "storage/snapshot/frozen_main.h"
+
+namespace rqlite::restore {
+namespace {
+
+// The last entry that another node may have acknowledged as the leader. A follower learns of a
+// commit later than the client does.
+raft::Index last_acknowledged_by_others(replica::Store& store) {
+  const raft::Core::Status status = store.consensus().status();
+  const std::uint64_t own_start = store.view().term_start().value();
+  const bool led_last = own_start > 0 && status.vote == store.member().raft_id() &&
+                        (store.member().is_leader() || !store.member().has_leader());
+  return led_last ? raft::Index(own_start - 1) : status.last;
+}
+
+// The private key is read only if it is needed, so that it can be deleted after a restore.
+Status add_keys(const Context& context, backup::BackupConfig& config) {
+  Result<backup::Encryption> encryption = backup::Encryption::parse(context.recipients);
+  if (!encryption.ok()) return encryption.error();
+  config.encryption = std::move(*encryption);
+  if (!config.verify || context.identity_file.empty()) return {};
+  Result<std::vector<age::Identity>> identities =
+      backup::read_identities(context.files, context.identity_file);
+  if (!identities.ok()) return identities.error();
+  if (!config.encryption.recipients.empty() && !config.encryption.is_for_any(*identities)) {
+    return invalid("wrong key: no private key in " + context.identity_file +
+                   " belongs to a key of -auto-backup-recipient");
+  }
+  config.identities = std::move(*identities);
+  return {};
+}
+
+}  // namespace
+
+AutomaticBackups::AutomaticBackups(const Context& context)
+    : context_(context), clock_(context.clock) {}
+
+Status AutomaticBackups::prepare() {
+  if (context_.backup_file.empty()) return {};
+  Result<backup::BackupConfig> config =
+      backup::read_backup_config(context_.backup_file, context_.files, context_.environment);
+  const Status status = config.ok() ? add_keys(context_, *config) : config.error();
+  if (!status.ok()) return status.with_context("failed to start auto-backups");
+  if (config->history > Nanos::zero() && !context_.has_history) {
+    return invalid(
+        "failed to start auto-backups: the key history cannot be combined with -history 0");
+  }
+  config_ = std::move(*config);
+  return {};
+}
+
+std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId member) const {
+  if (!config_ || !config_->handover) return nullptr;
+  using Names = archive::Handover::Names;
+  return std::make_unique<HandoverService>(
+      *config_, Names{"", peer::to_text(member), context_.database, {config_->replaces}}, context_);
+}
+
+void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
+                             std::function<bool()> is_superseded) {
+  if (!config_) return;
+  if (config_->history > Nanos::zero()) start_archive(store, recorder);
+  backup::BackupService::Dependencies dependencies{
+      context_.files,
+      clock_,
+      context_.environment,
+      backup::read_versions(context_.files, store.paths().backup_origins()),
+      [&store] { return store.directory().scratch_path(); },
+      snapshot::kFreeBesideCopies,
+      peer::to_text(store.member().raft_id()),
+      store.paths().backup_forks(),
+      archive_.get(),
+      std::move(is_superseded)};
+  const auto on_copy = [this](const snapshot::SnapshotRecord& record) {
+    if (archive_) archive_->on_copy(record.index.value(), record.state.session);
+  };
+  pause_ = std::make_shared<Pause>(clock_);
+  std::unique_ptr<backup::BackupService> started = backup::BackupService::start(
+      *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), std::move(dependencies));
+  MutexLock lock(mutex_);
+  service_ = std::move(started);
+}
+
+void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& recorder) {
+  store_ = &store;
+  archive_pause_ = std::make_shared<Pause>(clock_);
+  archived_ = std::make_unique<StoreCopy>(store, archive_pause_);
+  archive_ = std::make_unique<archive::ArchiveService>(
+      *config_, archive::ArchiveService::Dependencies{
+                    *archived_,
+                    recorder,
+                    [&recorder] { return recorder.report().apply_time; },
+                    {store.database().connection_settings(), recorder.engine()},
+                    {context_.files, clock_, context_.environment,
+                     peer::to_text(store.member().raft_id()), snapshot::kFreeBesideCopies}});
+}
+
+FinalUpload* AutomaticBackups::begin_stop() {
+  if (!archive_) {
+    interrupt_backups();
+    return nullptr;
+  }
+  last_acknowledged_ = last_acknowledged_by_others(*store_);
+  return this;
+}
+
+bool AutomaticBackups::has_acknowledged_writes() {
+  return store_->database().applied_index() >=
+         std::min(last_acknowledged_, store_->consensus().status().last);
+}
+
+Status AutomaticBackups::archive_writes(TimePoint deadline) {
+  if (!config_ || config_->history == Nanos::zero()) return {};
+  // A load may itself be what ends the start.
+  Pause pause(clock_);
+  const TimePoint started_by = std::min(deadline, later(clock_.now(), std::chrono::seconds(5)));
+  while (!service() && clock_.now() < started_by) (void)pause.sleep(std::chrono::milliseconds(20));
+  const auto running = service();
+  if (!running) return {Code::kUnavailable, "the node is still starting"};
+  if (archived_->has_nothing_new() || running->report().last_index >= archived_->version().index) {
+    return {};
+  }
+  Status status = archive_->flush(deadline);
+  // Twice, because the first wait may end with a backup that another caller has asked for earlier.
+  for (int attempt = 0; attempt < 2; attempt++) {
+    if (status.ok() || !archive_->wants_backup() || !archived_->leads() || clock_.now() >= deadline)
+      break;
+    running->serve_archive(deadline);
+    status = archive_->flush(deadline);
+  }
+  return status;
+}
+
+void AutomaticBackups::interrupt_backups() {
+  if (pause_) pause_->stop();
+  if (const auto running = service()) running->interrupt();
+}
+
+void AutomaticBackups::stop() {
+  interrupt_backups();
+  if (archive_ && !archive_pause_->is_stopped()) {
+    archive_pause_->stop();
+    archive_->stop();
+  }
+  if (const auto running = service()) running->stop();
+}
+
+std::shared_ptr<backup::BackupService> AutomaticBackups::service() const {
+  MutexLock lock(mutex_);
+  return service_;
+}
+
+std::optional<AutomaticBackups::Report> AutomaticBackups::report() const {
+  const auto running = service();
+  if (!running) return std::nullopt;
+  return Report{running->config(), running->report(), running->verification(),
+                archive_ ? std::optional(archive_->report()) : std::nullopt};
+}
+
+}  // namespace rqlite::restore

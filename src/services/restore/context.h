@@ -1,0 +1,53 @@
+#pragma once
+
+#include <functional>
+#include <stop_token>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/file_system.h"
+#include "common/json/config.h"
+#include "storage/sqlite/connection.h"
+
+namespace rqlite::history {
+class Recorder;
+}  // namespace rqlite::history
+
+namespace rqlite::replica {
+class Store;
+}  // namespace rqlite::replica
+
+namespace rqlite::restore {
+
+// What the service knows of its node from the start. All references must outlive the service.
+struct Context {
+  FileSystem& files;
+  const Clock& clock;
+  const sqlite::ConnectionSettings& connection;  // for replays; not read before a download
+  Environment environment;
+  std::stop_token stop;  // ends the calls that block the node's start
+  std::string release;
+  std::string directory;           // the data directory
+  std::string backup_file = {};    // -auto-backup; empty: no backups
+  std::string restore_file = {};   // -auto-restore; empty: no restore
+  std::string recipients = {};     // -auto-backup-recipient
+  std::string identity_file = {};  // -auto-backup-identity
+  std::string database = {};       // -database
+  bool has_history = true;
+  bool is_voter = true;
+};
+
+// The node once its store is open. Its parts must outlive Service::stop(). Any thread may call the
+// functions.
+struct OpenNode {
+  replica::Store& store;
+  history::Recorder& recorder;
+  // Tells the other members whether this one has the backup that the cluster awaits.
+  std::function<void(bool)> announce_backup;
+  // Refuses all new writes of clients, for good.
+  std::function<void(const std::string& why)> refuse_writes;
+  // Whether the node has accepted a queued write that it has not applied.
+  std::function<bool()> has_queued_writes;
+};
+
+}  // namespace rqlite::restore

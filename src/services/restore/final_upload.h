@@ -1,0 +1,22 @@
+#pragma once
+
+#include "common/base/clock.h"
+#include "common/base/status.h"
+
+namespace rqlite::restore {
+
+// The archive of a node that stops.
+class FinalUpload {
+ public:
+  virtual ~FinalUpload() = default;
+  [[nodiscard]] virtual Nanos stop_timeout() = 0;
+  // Whether the archived writes have a backup to begin with.
+  [[nodiscard]] virtual bool has_backup() = 0;
+  // Whether this node has applied all that may have been acknowledged before the stop.
+  [[nodiscard]] virtual bool has_acknowledged_writes() = 0;
+  // Uploads the applied writes, and the backup that they need. kNoLeader: a leader must take that
+  // backup.
+  virtual Status complete(TimePoint deadline) = 0;
+};
+
+}  // namespace rqlite::restore

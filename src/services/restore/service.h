@@ -1,0 +1,67 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "services/restore/auto_restore.h"
+#include "services/restore/automatic_backups.h"
+#include "services/restore/context.h"
+#include "services/restore/handover_service.h"
+#include "storage/raft/types.h"
+
+namespace rqlite::restore {
+
+// Carries a database from one cluster to the next through a storage: takes the storage over,
+// restores from it, backs up to it, and hands it over.
+//
+// Threads: one calls the methods, in the order of their declarations. It may skip to the stop after
+// any of them. The last three methods are for any thread.
+class Service {
+ public:
+  explicit Service(Context context);
+
+  // Reads the configuration files. `may_restore`: the node has no cluster, and may bootstrap one.
+  // Both errors are fatal.
+  Status prepare_backups() { return backups_.prepare(); }
+  Status prepare_restore(raft::RaftId member, bool may_restore);
+  // AutoRestore documents these.
+  [[nodiscard]] bool has_archive_of_other_sqlite() const {
+    return restore_.has_archive_of_other_sqlite();
+  }
+  Status download(const std::string& cluster) { return restore_.download(cluster); }
+  [[nodiscard]] bool has_backup() const { return restore_.has_backup(); }
+
+  // Call this before clients can write, so that a later cluster waits for their writes.
+  void open(OpenNode node);
+  // Blocks until the cluster has its data or a stop is requested, and then begins the backups.
+  void start();
+
+  // Returns the archive that the stop must complete, or null if there is none.
+  FinalUpload* begin_stop() { return final_upload_ = backups_.begin_stop(); }
+  // Lets the next cluster go ahead at once if this node leaves no write behind. `is_drained`: the
+  // stop has finished its work. `had_cluster`: the data directory had one at the start.
+  void end_handover(bool is_drained, bool had_cluster);
+  void stop() { backups_.stop(); }
+
+  // See AutomaticBackups::archive_writes().
+  Status archive_writes(TimePoint deadline) { return backups_.archive_writes(deadline); }
+  [[nodiscard]] const AutoRestore::Counters& restore_counters() const {
+    return restore_.counters();
+  }
+  [[nodiscard]] std::optional<AutomaticBackups::Report> backup_report() const {
+    return backups_.report();
+  }
+
+ private:
+  const Context context_;
+  std::unique_ptr<OpenNode> node_;  // null before open()
+  AutomaticBackups backups_{context_};
+  std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
+  AutoRestore restore_{context_};
+  FinalUpload* final_upload_ = nullptr;
+};
+
+}  // namespace rqlite::restore
