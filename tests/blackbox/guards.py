@@ -133,3 +133,6 @@ def user(name, *perms, password="pw"):
 
 def ask(node, method, path, headers=None, body=None):
     return node.client.send(method, path, body, headers)
+
+
+BCRYPT_OF_SECRET = "$2b$04$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu/RcZjqWyDNnj87qG"

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
+from scrubs import NOTHING, scrub
 from shell import Script
 from streams import Stream, Transaction
-from test_scrub import NOTHING, scrub
 
 USERS = ("CREATE TABLE users(id INTEGER PRIMARY KEY, age TEXT)", "CREATE INDEX by_age ON users(age)",
          "INSERT INTO users VALUES(1, '10'), (2, '9')", "ALTER TABLE users ADD role TEXT DEFAULT 'user'")

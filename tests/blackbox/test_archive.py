@@ -6,12 +6,12 @@ import tarfile
 
 import pytest
 
+from age_keys import Key
 from archives import ARCHIVED, SELECT, archive, refusal, restored, tool, wait_until_archived
 from members import INSERT, TABLE
 from node import ROOT, eventually
 from shared_library import compile_library
 from storages import Gcs, counts, directory, in_environment, wait_for
-from test_encrypted_backups import Key
 
 pytestmark = pytest.mark.slow
 

@@ -9,11 +9,10 @@ from contextlib import ExitStack
 
 import pytest
 
-from guards import ALL, ROUTES, ask, basic, user
+from guards import ALL, BCRYPT_OF_SECRET, ROUTES, ask, basic, user
 from node import eventually
-from test_http import exchange, receive, statuses
+from raw_http import exchange, receive, statuses
 
-BCRYPT_OF_SECRET = "$2b$04$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu/RcZjqWyDNnj87qG"
 SLOW_BCRYPT = "$2b$12$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu/RcZjqWyDNnj87qG"  # nobody's
 SLOW_BCRYPT_OF_SECRET = "$2b$12$CCCCCCCCCCCCCCCCCCCCC.a1EUcOw0CgFYsXsu36AAoUgQuzw6ore"
 

@@ -1,14 +1,13 @@
 """GET /db/backup: one moment of the database, while writes go on."""
 
-import contextlib
 import gzip
 import os
-import socket
-import sqlite3
 
 import pytest
 
+import sqlite3
 from node import eventually
+from slow_readers import SlowReader
 
 SQLITE = "application/octet-stream"
 BULK = ("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i < {}) "
@@ -164,26 +163,6 @@ def test_vacuum_is_refused_for_sql_backup(crew, query):
 def test_vacuumed_backup_is_smaller(crew):
     crew.must(BULK.format(5000), "DELETE FROM crew WHERE id > 2")
     assert len(backup(crew, "?vacuum").body) < 20_000 < len(backup(crew).body)
-
-
-class SlowReader:
-    """Asks for something large and takes little of it."""
-
-    def __init__(self, node, path):
-        self.socket = socket.socket()
-        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        self.socket.connect(("127.0.0.1", node.port))
-        self.socket.sendall(
-            f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
-        assert self.socket.recv(12) == b"HTTP/1.1 200"
-
-    def rest(self):
-        """All that comes, whether or not it ends as it should."""
-        parts = []
-        with contextlib.suppress(ConnectionResetError):
-            while part := self.socket.recv(1 << 20):
-                parts.append(part)
-        return b"".join(parts)
 
 
 @pytest.mark.parametrize("query", ["", "?fmt=sql", "?vacuum"])

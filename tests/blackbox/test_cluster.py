@@ -8,13 +8,12 @@ import time
 
 import pytest
 
-from guards import basic, user
+from guards import BCRYPT_OF_SECRET, basic, user
 from members import INSERT, TABLE, Nodes, ids
 from node import eventually
-from test_auth import BCRYPT_OF_SECRET
-
 
 # Leaving.
+
 
 def test_first_forwarded_request_after_leader_restart_succeeds(trio):
     """The connections that were kept to it are dead, which is no reason to fail."""

@@ -8,7 +8,7 @@ import socket
 
 import pytest
 
-from exposition import parse
+from figures import counts, metrics, value
 from guards import basic
 from members import FAST, INSERT, TABLE
 from node import eventually
@@ -25,10 +25,6 @@ remote_stepdowns""".split()
 MUX = "num_connections_handled num_tls_cert_fetched num_unregistered_handlers".split()
 
 
-def counts(node, name):
-    return node.client.send("GET", f"/debug/vars?key={name}").json[name]
-
-
 def grown(node, name, work):
     """What work() adds to the counters of a map."""
     before = counts(node, name)
@@ -41,16 +37,6 @@ def without_clock_checks(grew):
     """At any time, a leader may ask the other members what time it is."""
     return {key: by for key, by in grew.items()
             if key not in ("num_get_node_api_req", "num_get_node_api_resp")}
-
-
-def metrics(node):
-    reply = node.client.send("GET", "/metrics")
-    assert reply.status == 200
-    return parse(reply.text)
-
-
-def value(of, name, **labels):
-    return metrics(of)[name].value(**labels)
 
 
 def json_type():

@@ -7,6 +7,7 @@ import random
 
 import pytest
 
+from change_receiver import Receiver, config
 from client import target
 from conftest import start_trio
 from guards import basic, user
@@ -14,7 +15,6 @@ from http_service import HttpService, QuietHandler
 from node import eventually
 from shell import Script, run
 from streams import ENDLESS, NO_EXPIRY, Transaction, open_transactions, running, stop
-from test_changes import Receiver, config
 
 COUNT = int(os.environ.get("RQLITE_SEEDS", 150))
 FIRST_SEED = int(os.environ.get("RQLITE_FIRST_SEED", 1))

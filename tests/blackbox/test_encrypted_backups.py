@@ -13,6 +13,7 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
+from age_keys import Key
 from http_service import HttpService
 from node import eventually, run
 from storages import Gcs, counts, directory, in_environment, wait_for, wait_until_stored
@@ -25,22 +26,6 @@ FIRST_CHUNK = 168 + 16  # after a header with one recipient, and the salt
 MARKER = "a secret that no storage may see"
 TABLE = ("CREATE TABLE t(name, filler)", f"INSERT INTO t VALUES('{MARKER}', NULL)")
 CHECKSUM_ONLY = "the checksum matches; a restore was not tried"
-
-
-class Key:
-    def __init__(self, path):
-        subprocess.run(["age-keygen", "-o", path], check=True, capture_output=True)
-        self.path = str(path)
-        self.public = subprocess.check_output(["age-keygen", "-y", path], text=True).strip()
-        self.private = path.read_text().split()[-1]
-        self.recipient = ("-auto-backup-recipient", self.public)
-        self.identity = ("-auto-backup-identity", self.path)
-
-    def encrypt(self, content, *options):
-        return subprocess.check_output(["age", "-r", self.public, *options], input=content)
-
-    def decrypt(self, content):
-        return subprocess.check_output(["age", "-d", "-i", self.path], input=content)
 
 
 @pytest.fixture

@@ -3,11 +3,11 @@
 import signal
 from urllib.parse import quote
 
+from figures import value
 from members import INSERT
 from node import eventually
 from queues import in_background
-from test_backup import SlowReader
-from test_cluster_figures import value
+from slow_readers import SlowReader
 
 LARGE = ("INSERT INTO t(v) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
          "WHERE i < 50) SELECT randomblob(1000000) FROM n")

@@ -6,8 +6,8 @@ import time
 import pytest
 
 from disk import MEBI, Ballast
+from figures import value
 from node import eventually
-from test_cluster_figures import value
 from writers import INSERT, TABLE, Ledger, Writers, plain
 
 ROW = "x" * 100_000

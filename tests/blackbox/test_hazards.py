@@ -6,30 +6,23 @@ import http.client
 import random
 import shutil
 import signal
-import sqlite3
 import time
 
 import pytest
 
+import sqlite3
 from certificates import Authority
 from client import Client
 from guards import basic
 from members import INSERT, TABLE, Nodes, ids
 from node import eventually, free_ports, run
 from recovery import dump, forget_to_join, peers, put, stop_all
-from writers import Ledger, Writers, plain
+from waiting import never
 from writers import TABLE as WRITTEN
-
-
-def never(condition, within=3.0):
-    """It does not come to hold."""
-    until = time.monotonic() + within
-    while time.monotonic() < until:
-        assert not condition()
-        time.sleep(0.02)
-
+from writers import Ledger, Writers, plain
 
 # 1: a member that lost its disk has forgotten what it acknowledged, and its vote.
+
 
 @pytest.mark.fast_elections
 def test_member_that_lost_its_disk_does_not_vote(trio):

@@ -21,7 +21,7 @@ from members import INSERT, TABLE
 from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
-from test_upgrades import BEFORE_HISTORY, unpack
+from releases import BEFORE_HISTORY, unpack
 
 
 @pytest.fixture

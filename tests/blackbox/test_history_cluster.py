@@ -6,7 +6,7 @@ from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
 from recovery import forget_to_join, peers, put, stop_all
-from test_upgrades import RELEASED, unpack
+from releases import RELEASED, unpack
 
 
 def test_all_members_record_and_followers_forward(trio):

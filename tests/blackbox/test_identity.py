@@ -9,7 +9,7 @@ import pytest
 from members import INSERT, TABLE, Nodes, ids
 from node import eventually, free_ports
 from recovery import forget_to_join
-from test_hazards import never
+from waiting import never
 
 
 def shown(node):

@@ -11,11 +11,11 @@ import time
 
 import pytest
 
+from database_files import database
+from figures import counts
 from members import INSERT
 from node import eventually
 from recovery import forget_to_join
-from test_cluster_figures import counts
-from test_load import database
 from waiting import overtaking, overtaking_queued_write
 
 READ = "/db/query?q=SELECT%201"

@@ -8,15 +8,14 @@ import signal
 import pytest
 
 from conftest import start_trio
-from guards import basic, user
+from guards import BCRYPT_OF_SECRET, basic, user
 from members import INSERT, TABLE
 from node import eventually
 from queues import in_background
-from streams import (ENDLESS, Stream, atomic, batch, bearer, encoded, execute, ok, open_transactions,
-                     running, statement, stop)
-from test_auth import BCRYPT_OF_SECRET
-from test_scrub import NOTHING, scrub
-from test_transactions import FAMILY, MIGRATION, VALUES
+from samples import FAMILY, MIGRATION, VALUES
+from scrubs import NOTHING, scrub
+from streams import (ENDLESS, Stream, atomic, batch, bearer, encoded, execute, ok, open_transactions, running,
+                     statement, stop)
 
 CLOSE = {"type": "close"}
 ONE, TWO = "INSERT INTO t VALUES(1, 'one')", "INSERT INTO t VALUES(2, 'two')"

@@ -4,8 +4,8 @@ import pytest
 
 from conftest import EMPTY_DATABASE, start_trio
 from hrana_socket import HranaSocket
+from scrubs import NOTHING, scrub
 from streams import Stream, Transaction, atomic, batch
-from test_scrub import NOTHING, scrub
 
 OFF, ON, DROP = "PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys=ON", "DROP TABLE parent"
 SCHEMA = [

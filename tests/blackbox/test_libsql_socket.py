@@ -9,8 +9,8 @@ from guards import user
 from hrana_socket import BINARY, HANDSHAKE, PING, PONG, HranaSocket, frame_head
 from members import INSERT, TABLE
 from node import eventually
+from samples import VALUES
 from streams import ENDLESS, NO_EXPIRY, batch, open_transactions, running, statement, stop
-from test_transactions import VALUES
 
 PROTOCOL_ERROR, NOT_TEXT, POLICY, TOO_BIG = 1002, 1003, 1008, 1009
 SHARED_FLAGS = NO_EXPIRY

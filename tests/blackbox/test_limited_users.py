@@ -8,13 +8,12 @@ import pytest
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from client import target
-from guards import ROUTES, ask, basic, user
+from guards import BCRYPT_OF_SECRET, ROUTES, ask, basic, user
 from hrana_socket import HranaSocket
 from node import ROOT, eventually
 from queues import HOLD
+from releases import unpack
 from streams import Transaction, statement
-from test_auth import BCRYPT_OF_SECRET
-from test_upgrades import unpack
 
 ROOT_LOGIN = basic("root", "pw")
 EVERYTHING = ["read", "insert", "update", "delete"]

@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from database_files import database
 from disk import MEBI, Ballast
 from guards import basic, user
 from members import TABLE
 from node import eventually
 from queues import in_background
-from test_load import database
 
 
 def dump(node):

@@ -6,17 +6,8 @@ import time
 import pytest
 
 from disk import MEBI, Ballast
-from exposition import parse
+from maintenance import await_runs, count
 from node import eventually
-
-
-def count(client, what, task):
-    metrics = parse(client.send("GET", "/metrics").text)
-    return metrics[f"rqlite_maintenance_{what}_total"].value(task=task)
-
-
-def await_runs(node, task, runs=1):
-    eventually(lambda: count(node.client, "runs", task) >= runs)
 
 
 def seconds_until(text):

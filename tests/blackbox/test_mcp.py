@@ -10,15 +10,14 @@ import pytest
 
 from coding_agent import Agent
 from exposition import parse
-from guards import ask, basic, user
+from guards import BCRYPT_OF_SECRET, ask, basic, user
 from members import INSERT, TABLE
 from node import eventually
 from past import await_recording, get, names
 from queues import HOLD, in_background, run_threads
+from slow_readers import READERS
 from streams import ENDLESS, bearer, running, stop
-from test_auth import BCRYPT_OF_SECRET
-from test_streaming import READERS
-from test_tokens import Key
+from tokens import Key
 
 READING, WRITING, HISTORY = ["schema", "query"], ["dry_run", "write"], ["history", "preview_undo"]
 TOOLS = [*READING, *WRITING, *HISTORY, "undo"]

@@ -5,9 +5,9 @@ import re
 
 from client import Client
 from guards import basic
+from guides import WRITE, bash_in, words_of
 from node import ROOT, free_ports
 from pages import steps_of, with_ports
-from test_recovery_guide import WRITE, bash_in, words_of
 
 PAGE = "docs/guides/mcp.md"
 # The page uses the default ports, and a terminal of its own for the node.

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from test_http import exchange
+from raw_http import exchange
 
 JSON = "application/json; charset=utf-8"
 TEXT = "text/plain; charset=utf-8"

@@ -11,21 +11,12 @@ import urllib.request
 
 import pytest
 
+from client_metrics import metrics, value
 from exposition import parse
 from node import HOST, eventually, free_ports
 from queues import BATCHES, HOLD, INSERT, in_background, run_threads
 
 FAILING = ["INSERT INTO ghosts VALUES(1)"]
-
-
-def metrics(client):
-    reply = client.send("GET", "/metrics")
-    assert reply.status == 200
-    return parse(reply.text)
-
-
-def value(client, name, **labels):
-    return metrics(client)[name].value(**labels)
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import re
 
 from guards import routes_of_the_program
 from node import ROOT
-from test_routes import table_of_the_manual
+from route_table import table_of_the_manual
 
 DESCRIPTION = (ROOT / "docs/reference/openapi.yaml").read_text()
 

@@ -5,7 +5,7 @@ import http.client
 import pytest
 
 from guards import user
-from test_peer_port import ask as ask_peer_port
+from peer_port import ask as ask_peer_port
 
 PAGE = "https://app.example"
 BROWSERS = {

@@ -15,6 +15,7 @@ from certificates import Authority
 from guards import basic, user
 from members import INSERT, TABLE, ids
 from node import eventually
+from peer_port import ask
 
 WORDS = b"this node is of another cluster"
 # Of a node that is behind in the cluster's level, and so may run another SQLite.
@@ -43,18 +44,6 @@ CLOSED = [
     ("DELETE", "/peer/2/forward/remove", b'{"id":"2"}', {}),
     ("POST", "/peer/2/forward/leader?wait", b'{"id":"2"}', {"Content-Type": "application/json"}),
 ]
-
-
-def ask(node, method, path, body=None, headers=None, tls=None):
-    """The status and the body of what the port answers."""
-    kind = http.client.HTTPSConnection if tls else http.client.HTTPConnection
-    peer = kind(node.host, node.raft_port, timeout=20, **({"context": tls} if tls else {}))
-    try:
-        peer.request(method, path, body, headers or {})
-        reply = peer.getresponse()
-        return reply.status, reply.read()
-    finally:
-        peer.close()
 
 
 def cluster_of(node):

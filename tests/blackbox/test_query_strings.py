@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from test_http import exchange
+from raw_http import exchange
 
 
 @pytest.fixture

@@ -1,21 +1,14 @@
 """The commands of docs/guides/recover-from-a-mistake.md print what the page shows."""
 
-import contextlib
-import os
 import re
 import shlex
-import signal
-import subprocess
-from pathlib import Path
 
 import pytest
 
-from node import ROOT, RQLITED, eventually, free_ports
-from pages import END_OF_STEP, with_ports
-from shell import environment
+from guides import WRITE, bash_in, words_of
+from node import ROOT, free_ports
+from pages import with_ports
 
-TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d"
-WRITE = re.compile(rf"(?:(?<=\.undo )|(?<=before[ _])|(?<=by write ))\d+|^\d+(?= +{TIME})", re.M)
 PROMPT = re.compile(r"^(?:127\.0\.0\.1:4001|before \d+)> (.*)\n", re.M)
 
 # The shop of the page, with its first two mistakes. `db` enters each argument as a line in the shell.
@@ -83,34 +76,6 @@ def steps_of_guide():
             yield db(".mode csv", ".headers off", query), rows
     yield db(".history"), "No write matches. History begins at 2026-12-26 10:39:02 UTC."
     yield "kill $node; wait $node\n", ""
-
-
-@contextlib.contextmanager
-def bash_in(home):
-    """Gives a function that runs commands in one shell, and returns their output."""
-    variables = environment(home, PATH=f"{Path(RQLITED).parent}:{os.environ['PATH']}")
-    printed = home / "stdout"
-    with open(printed, "a") as stdout:
-        shell = subprocess.Popen(["bash", "-eu"], cwd=home, env=variables, stdin=subprocess.PIPE,
-                                 stdout=stdout, bufsize=0, start_new_session=True)
-
-    def enter(commands):
-        printed.write_text("")
-        shell.stdin.write(f"{commands}echo '{END_OF_STEP}'\n".encode())
-        eventually(lambda: END_OF_STEP in printed.read_text() or shell.poll() is not None, within=120)
-        assert shell.poll() is None, commands + printed.read_text()
-        return printed.read_text().split(END_OF_STEP)[0]
-
-    with shell:
-        try:
-            yield enter
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(shell.pid, signal.SIGKILL)
-
-
-def words_of(output):
-    return [line.split() for line in re.sub(TIME, "TIME", output).splitlines()]
 
 
 @pytest.mark.slow

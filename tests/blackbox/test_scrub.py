@@ -6,19 +6,12 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
-
 from guards import basic, user
 from members import INSERT
 from node import eventually
+from scrubs import NOTHING, scrub
 
-NOTHING = {"differing": {}, "disputed": [], "damaged": {}, "left_out": []}
 ROWS = 3000
-
-
-def scrub(node):
-    reply = node.client.send("POST", "/scrub?wait")
-    assert reply.status == 200, reply.text
-    return reply.json
 
 
 def metric(node, name):

@@ -2,17 +2,17 @@
 everybody gets whose request makes no sense: told so."""
 
 import json
-import sqlite3
 import ssl
 import threading
 
 import pytest
 
+import sqlite3
 from certificates import Authority
 from guards import ALL, OPEN_PATHS, ROUTES, ask, basic, routes_of_the_program, user
 from node import HOST, Node, eventually
-from test_http import MEBI, exchange, post, receive, statuses
-from test_routes import ROUTES as METHODS
+from raw_http import MEBI, exchange, post, receive, statuses
+from route_table import ROUTES as METHODS
 
 METHOD_NAMES = ["GET", "HEAD", "POST", "PUT", "DELETE", "PATCH", "OPTIONS", "BREW"]
 ROOT = basic("root", "pw")

@@ -9,10 +9,10 @@ from urllib.parse import quote
 import pytest
 
 from node import HOST, eventually
+from slow_readers import READERS
 from tables import BAYS
 
 MANY = 5_000_000
-READERS = "store.sqlite3.conn_pool_stats.ro.in_use"
 
 
 def numbers(count, columns="i"):

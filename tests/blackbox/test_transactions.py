@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+from change_receiver import Receiver, config
+from client_metrics import value
 from conftest import start_trio
 from disk import Ballast
 from exposition import parse
@@ -14,28 +16,13 @@ from guards import ask, basic, user
 from members import INSERT, TABLE
 from node import ROOT, eventually
 from queues import in_background, run_threads
+from samples import FAMILY, MIGRATION, VALUES
+from scrubs import NOTHING, scrub
 from streams import ENDLESS, Transaction, open_transactions, running
-from test_changes import Receiver, config
-from test_metrics import value
-from test_scrub import NOTHING, scrub
 
 ACCOUNTS = ("CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance)", "INSERT INTO accounts VALUES(7, 100)")
 BALANCE = "SELECT balance FROM accounts WHERE id=7"
 PAY = "UPDATE accounts SET balance = balance - 10"
-VALUES = "SELECT v FROM t ORDER BY id"
-FAMILY = ("CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(p REFERENCES parent)",
-          "CREATE TABLE late_child(p REFERENCES parent DEFERRABLE INITIALLY DEFERRED)")
-# What the members must repeat exactly.
-MIGRATION = [
-    "CREATE TABLE notes(id INTEGER PRIMARY KEY AUTOINCREMENT, body, at DEFAULT CURRENT_TIMESTAMP)",
-    "CREATE VIRTUAL TABLE words USING fts5(body)",
-    "CREATE TRIGGER indexed AFTER INSERT ON notes BEGIN INSERT INTO words VALUES(new.body); END",
-    "CREATE TEMP TABLE drafts AS SELECT 'kept ' || hex(randomblob(8)) AS body",
-    "SAVEPOINT trial", "INSERT INTO notes(body) VALUES('undone')", "ROLLBACK TO trial", "RELEASE trial",
-    "INSERT INTO notes(body) SELECT body FROM drafts",
-    "ALTER TABLE notes ADD COLUMN rank", "UPDATE notes SET rank = random()",
-    "CREATE INDEX by_rank ON notes(rank)", "ANALYZE", "PRAGMA user_version = 5",
-    "EXPLAIN SELECT * FROM notes", "PRAGMA database_list", "SELECT * FROM sqlite_schema"]
 
 
 @pytest.fixture

@@ -5,28 +5,21 @@ import fcntl
 import hashlib
 import http.client
 import json
-import subprocess
 
 import pytest
 
 from archives import restored, tool
+from maintenance import await_runs
 from members import TABLE, Member, Nodes
 from node import ROOT, RQLITED, eventually
 from past import writes
 from queues import dead_letters, lines
-from test_maintenance import await_runs
+from releases import BEFORE_HISTORY, RELEASED, unpack
 from writers import TABLE as WRITTEN
 from writers import Ledger, Writers, numbered, plain, queued
 
-RELEASED = sorted(path for path in (ROOT / "tests/released").iterdir() if path.is_dir())
-BEFORE_HISTORY = [path for path in RELEASED if not (path / "spooled.tar.xz").exists()]
 NEXT = RQLITED + "_next"  # supports one cluster level more
 LEVEL, NEXT_LEVEL = 6, 7
-
-
-def unpack(archive, directory):
-    directory.mkdir(parents=True)
-    subprocess.run(["tar", "-C", directory, "-xJf", archive], check=True)
 
 
 # Data directories of released versions.

@@ -12,10 +12,9 @@ import pytest
 
 from events import Events, Unavailable
 from exposition import parse
-from guards import ask, basic, user
+from guards import BCRYPT_OF_SECRET, ask, basic, user
 from node import eventually
-from test_auth import BCRYPT_OF_SECRET
-from test_tokens import Key, bearer
+from tokens import Key, bearer
 
 COUNT = "SELECT count(*) FROM t"
 INSERT = "INSERT INTO t DEFAULT VALUES"

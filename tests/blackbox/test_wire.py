@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from test_http import exchange, receive, statuses
+from raw_http import exchange, receive, statuses
 
 
 @pytest.fixture

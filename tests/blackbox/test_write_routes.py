@@ -67,7 +67,8 @@ def listed(trial, query):
             if int(each["write"].split(".")[0]) > trial.last_index_before]
 
 
-@on_every_route(*EACH_KIND, LATE_FAILURE, combines_variants=True, also_quick=lambda case: case.write is CHANGE)
+@on_every_route(*EACH_KIND, LATE_FAILURE, combines_variants=True,
+                also_quick=lambda case: case.write is CHANGE)
 def test_history_lists_a_write_if_it_has_changed_something(trial):
     trial.start()
     rows = write(trial)

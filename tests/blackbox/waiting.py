@@ -1,6 +1,7 @@
 """Shows that a request ends at its own timeout, without a limit on the time that it takes."""
 
 import select
+import time
 from contextlib import contextmanager
 
 
@@ -19,3 +20,11 @@ def overtaking(node, path):
 def overtaking_queued_write(node, number):
     """The same with a wait for a queued write that cannot be applied meanwhile."""
     return overtaking(node, f"/db/queue?wait&sequence_number={number}")
+
+
+def never(condition, within=3.0):
+    """It does not come to hold."""
+    until = time.monotonic() + within
+    while time.monotonic() < until:
+        assert not condition()
+        time.sleep(0.02)

@@ -32,6 +32,11 @@ def test_files_contain_no_open_tasks():
     assert not hits, "\n".join(hits)
 
 
+def test_no_test_file_imports_another():
+    hits = found(r"^\s*(from|import) test_", [name for name in FILES if name.endswith(".py")])
+    assert not hits, "\n".join(hits)
+
+
 def test_thread_sanitizer_leaves_out_only_tests_without_threads():
     cmake = (ROOT / "cmake/modules.cmake").read_text()
     modules = set(re.search(r"set\(RQLITE_TESTS_WITH_FEW_THREADS ([\w\s]+)\)", cmake)[1].split())
