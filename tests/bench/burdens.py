@@ -19,12 +19,12 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../blackbox"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../blackbox/support"))
 
 from catch_up import FILL, FILL_BYTES  # noqa: E402
 from members import Member  # noqa: E402
 from node import eventually, free_ports  # noqa: E402
-from slow_link import SlowLink  # noqa: E402
+from fakes.slow_link import SlowLink  # noqa: E402
 
 LINK_BYTES = 4_000_000
 WRITES_PER_SECOND = 500

@@ -10,9 +10,9 @@ import sqlite3
 from browser import CHOSEN_BROWSER
 from console import SHOP, database
 from disk import Ballast, HangingDisk, mount_small, unmount
+from fakes.name_service import NameService
 from guards import basic, user
 from members import CALM, FAST, STEADY, TABLE, Member, Nodes
-from name_service import NameService
 from node import Node, eventually
 from pause import PAUSE_SOURCE, Pause
 from queues import BATCHES, INSERT, LOG, MEMORY_ONLY, Stuck

@@ -12,7 +12,7 @@ import time
 from contextlib import closing
 
 from fault_run import new_seed
-from http_service import HttpService, QuietHandler
+from fakes.http_service import HttpService, QuietHandler
 from members import FAST, Member, Nodes
 from node import eventually
 from storages import S3, Backups, in_environment, wait_until_stored

@@ -8,7 +8,7 @@ import time
 import faults
 from cluster import FLAGS
 from fault_run import FaultRun, new_seed
-from http_service import HttpService, QuietHandler
+from fakes.http_service import HttpService, QuietHandler
 from network import HOST, Bridge
 from node import eventually
 

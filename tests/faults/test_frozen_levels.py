@@ -18,7 +18,7 @@ from fault_run import new_seed
 from guards import basic, user
 from node import RQLITED, Node, eventually
 from random_sql import SCHEMA, RandomSql
-from streams import atomic, batch, encoded, statement
+from protocols.streams import atomic, batch, encoded, statement
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 OLDER = [program for program in os.environ.get("BOOTSTRAP_RQLITED", "").split(":") if program]

@@ -20,7 +20,7 @@ import pytest
 
 import faults
 from cluster import Cluster, Member
-from events import Events, Unavailable
+from protocols.events import Events, Unavailable
 from fault_run import SECONDS, new_seed
 from network import Bridge
 from node import eventually

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from coding_agent import Agent
-from events import Events
+from protocols.coding_agent import Agent
+from protocols.events import Events
 from fault_run import SECONDS
 from members import CALM, FAST, Member, Nodes
 from node import RQLITED, eventually

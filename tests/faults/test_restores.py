@@ -14,7 +14,7 @@ import pytest
 
 from client import Client
 from fault_run import new_seed
-from http_service import HttpService, QuietHandler
+from fakes.http_service import HttpService, QuietHandler
 from node import eventually
 
 ROUNDS = int(os.environ.get("RESTORE_ROUNDS", "1"))

@@ -13,11 +13,11 @@ import pytest
 
 from all_services import AllServices
 from archives import SELECT, restored
-from events import Events, Unavailable
+from protocols.events import Events, Unavailable
 from fault_run import new_seed
-from hrana_socket import HranaSocket
+from protocols.hrana_socket import HranaSocket
 from members import INSERT, TABLE
-from streams import Stream, atomic
+from protocols.streams import Stream, atomic
 
 STOPS = int(os.environ.get("STOPS", "12"))
 

@@ -9,13 +9,13 @@ from tree import ROOT
 
 @pytest.mark.parametrize("files, expected", [
     ([], ""),
-    (["README.md", "src/api/http/README.md", "tests/blackbox/test_http.py"], ""),
+    (["README.md", "src/api/http/README.md", "tests/blackbox/api/test_http.py"], ""),
     (["src/tools/csv/reader.cc", "tests/unit/csv/reader_test.cc"], "csv"),
     (["src/rqlited/node.cc"], "rqlited server"),
     (["src/storage/raft/core/src/lib.rs"], "raft server simulation"),
     (["src/api/hrana/endpoint.cc"], "clients hrana server"),
     (["src/services/transactions/host.h"], "clients server simulation transactions"),
-    (["tests/blackbox/node.py"], "clients"),
+    (["tests/blackbox/support/node.py"], "clients"),
     (["docs/guides/libsql-clients.md"], "clients"),
     (["src/history_tool/main.cc", "src/tools/removed/file.cc"], ""),  # no unit tests
     (["src/common/age/age.cc", "CMakeLists.txt"], "all"),

@@ -13,7 +13,7 @@ import shell
 from certificates import Authority
 from installations import Installation
 from members import INSERT, TABLE, Member, Nodes
-from name_service import NameService
+from fakes.name_service import NameService
 from node import ROOT, eventually, launch
 from systems import ARCHITECTURES, run
 

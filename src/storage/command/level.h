@@ -113,7 +113,7 @@ constexpr bool has_added_functions(std::uint32_t level) { return level >= kSixth
 constexpr bool records_origin(std::uint32_t level) { return level >= kSixthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
-// tests can link the same program with others (tests/blackbox/next_level.cc).
+// tests can link the same program with others (tests/blackbox/support/next_level.cc).
 extern const std::uint32_t kLevelMax;
 extern const std::uint32_t kLevelMin;
 // The sqlite::library_source() of all these levels. Another SQLite may store other rows, so it

@@ -15,7 +15,7 @@ from urllib.parse import quote, urljoin
 import pytest
 
 from nodes import HOST, a_locked_node, a_node, eventually
-from hrana_socket import HranaSocket  # nodes has put its folder on the path
+from protocols.hrana_socket import HranaSocket  # nodes has put its folder on the path
 from proxies import NAME, PAGE, haproxy, nginx, nginx_below_a_path, plain_nginx, retrying_haproxy
 
 PROXIES = {"nginx": nginx, "plain nginx": plain_nginx, "haproxy": haproxy}

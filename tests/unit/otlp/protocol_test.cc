@@ -10,7 +10,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// tests/blackbox/test_otlp.py has a collector decode the messages.
+// tests/blackbox/monitoring/test_otlp.py has a collector decode the messages.
 TEST(OtlpProtocolTest, ACallIsAPostWithAPrefixAndAMessage) {
   const Metric metric{.name = std::string(300, 'm'), .unit = "By"};
   const curl::Request call = export_request("host:4317", true, {metric}, {"one", "10", {}}, {});

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from nodes import ROOT, a_node, eventually
-from hrana_socket import HranaSocket  # found through nodes
+from protocols.hrana_socket import HranaSocket  # found through nodes
 
 HERE = Path(__file__).parent
 BUILD = ROOT / "build/clients/libsql-apps"
