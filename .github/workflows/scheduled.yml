@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        test: [slow, soak, fuzz, asan, tsan, upgrade]
+        test: [slow, soak, fuzz, asan, tsan, sqlite, upgrade]
     container:
       image: debian:12
       # The fault tests make networks and mounts of their own.
@@ -54,6 +54,9 @@ jobs:
         run: scripts/sanitize ${{ matrix.test }}
       - if: endsWith(matrix.test, 'san') && !cancelled()
         run: scripts/unit-tests ${{ matrix.test }}
+
+      - if: matrix.test == 'sqlite'
+        run: scripts/check-sqlite 60
 
       - if: matrix.test == 'upgrade'
         run: |

@@ -13,6 +13,7 @@ from tree import ROOT
     (["src/tools/csv/reader.cc", "tests/unit/csv/reader_test.cc"], "csv"),
     (["src/rqlited/node.cc"], "rqlited server"),
     (["src/storage/raft/core/src/lib.rs"], "raft server simulation"),
+    (["src/storage/sqlite/amalgamation/alter_column.c"], "patches server simulation sqlite"),
     (["src/api/hrana/endpoint.cc"], "clients hrana server"),
     (["src/services/transactions/host.h"], "clients server simulation transactions"),
     (["tests/blackbox/support/node.py"], "clients"),
