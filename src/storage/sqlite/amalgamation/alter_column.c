@@ -233,7 +233,11 @@ static int check_new_text(sqlite3_context *call, const struct ColumnChange *chan
   sqlite3 *db = sqlite3_context_db_handle(call);
   Parse parse;
   const char *schema = db->aDb[change->schema].zDbSName;
+  // The statement itself has been authorized.
+  const sqlite3_xauth authorizer = db->xAuth;
+  db->xAuth = 0;
   const int code = renameParseSql(&parse, schema, db, change->create_sql, change->schema == 1);
+  db->xAuth = authorizer;
   const char *why = code == SQLITE_OK ? layout_difference(table, parse.pNewTable, change->column) : parse.zErrMsg;
   if (db->mallocFailed || (code != SQLITE_OK && why == 0)) {
     fail_call(call, db->mallocFailed ? SQLITE_NOMEM : code, sqlite3_mprintf("%s", sqlite3ErrStr(code)));
@@ -497,11 +501,13 @@ static void code_constraints(Parse *parse, const struct ColumnChange *change, Ta
   const int rewind = sqlite3VdbeAddOp1(program, OP_Rewind, 0);
   sqlite3ExprCodeGetColumnOfTable(program, table, 0, change->column, value);
   if (column->notNull != OE_None) {
+    sqlite3MayAbort(parse);
     sqlite3VdbeAddOp4(program, OP_HaltIfNull, SQLITE_CONSTRAINT_NOTNULL, OE_Abort, value,
                       sqlite3MPrintf(parse->db, "%s.%s", table->zName, column->zCnName), P4_DYNAMIC);
     sqlite3VdbeChangeP5(program, P5_ConstraintNotNull);
   }
   if ((table->tabFlags & TF_Strict) != 0) {
+    sqlite3MayAbort(parse);
     sqlite3VdbeAddOp4(program, OP_TypeCheck, value, 1, 2 + change->column, (const char *)table, P4_TABLE);
   }
   for (int i = 0; table->pCheck != 0 && i < table->pCheck->nExpr; i++) {
@@ -527,7 +533,6 @@ static void code_adaptation(Parse *parse, struct ColumnChange *change, Table *ta
   // Reading the schema accepts a collation that does not exist.
   if (program == 0 || sqlite3LocateCollSeq(parse, collation_of(column)) == 0) return;
   sqlite3BeginWriteOperation(parse, 1, change->schema);
-  sqlite3MayAbort(parse);
   sqlite3OpenTable(parse, parse->nTab++, change->schema, table, OP_OpenWrite);
   if ((column->colFlags & COLFLAG_GENERATED) == 0) code_rewrite(parse, change, table);
   code_constraints(parse, change, table);
@@ -557,6 +562,7 @@ static void run_adaptation(sqlite3_context *call, struct ColumnChange *change, T
   sqlite3DbFree(db, parse.zErrMsg);
   sqlite3ParseObjectReset(&parse);
   if (call->isError == 0) {
+    program->usesStmtJournal = 1;  // also without a constraint, as at all released levels
     sqlite3_step((sqlite3_stmt *)program);
     finalize_for(call, (sqlite3_stmt *)program);
   } else if (program != 0) {

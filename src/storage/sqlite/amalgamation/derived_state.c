@@ -107,6 +107,7 @@ void rqlite_forget_outdated_state(sqlite3 *db) {
   state->is_outdated_in_transaction = db->nVTrans > 0;
   if (!state->exists) return;
   state->exists = db->nVTrans > 0;
+  sqlite3BtreeEnterAll(db);
   for (int i = 0; i < db->nDb; i++) {
     sqliteViewResetAll(db, i);
     for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
@@ -114,6 +115,7 @@ void rqlite_forget_outdated_state(sqlite3 *db) {
       if (IsVirtual(table) && !is_in_transaction(db, table)) disconnect(db, table);
     }
   }
+  sqlite3BtreeLeaveAll(db);
   sqlite3ExpirePreparedStatements(db, 1);
 }
 

@@ -15,7 +15,11 @@ static int fails_file_check(const struct sqlite3 *, const struct Index *, const 
 void rqlite_begin_file_check(sqlite3 *db) { db->derived.checks_file = db->derived.ignores_content = 1; }
 
 // Until the schema is read again.
-void rqlite_forget_index(sqlite3 *db, const char *name) { sqlite3UnlinkAndDeleteIndex(db, 0, name); }
+void rqlite_forget_index(sqlite3 *db, const char *name) {
+  sqlite3BtreeEnterAll(db);
+  sqlite3UnlinkAndDeleteIndex(db, 0, name);
+  sqlite3BtreeLeaveAll(db);
+}
 
 // A view would keep the table from connecting only during the check. Returns false after any error.
 static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {

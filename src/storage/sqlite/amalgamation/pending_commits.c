@@ -11,6 +11,34 @@ static Wal *wal_of(sqlite3 *database) {
   return wal != 0 && wal->nWiData > 0 && wal->apWiData[0] != 0 ? wal : 0;
 }
 
+// SQLite marks all code that touches the WAL's index, because on Windows it catches page faults there.
+#define IN_WAL_INDEX(wal, statement) \
+  do {                               \
+    VVA_ONLY((wal)->nSehTry++;)      \
+    statement;                       \
+    VVA_ONLY((wal)->nSehTry--;)      \
+  } while (0)
+
+// With the pending commits.
+static const volatile WalIndexHdr *newest_header(Wal *wal) {
+  const volatile WalIndexHdr *header = 0;
+  IN_WAL_INDEX(wal, header = walIndexHdr(wal));
+  return header;
+}
+
+// SQLITE_BUSY: a reader has the lock for a moment.
+static int take_write_lock(Wal *wal) {
+  assert(!wal->writeLock);
+  const int code = walLockExclusive(wal, WAL_WRITE_LOCK, 1);
+  wal->writeLock = code == SQLITE_OK;
+  return code;
+}
+
+static void release_write_lock(Wal *wal) {
+  walUnlockExclusive(wal, WAL_WRITE_LOCK, 1);
+  wal->writeLock = 0;
+}
+
 static u32 frames_in(const volatile void *header) { return ((const volatile WalIndexHdr *)header)->mxFrame; }
 
 static void set_undo_point(struct RqlitePending *pending) {
@@ -45,10 +73,10 @@ int rqlite_hold_commits(sqlite3 *database, struct RqlitePending *pending, int go
 int rqlite_publish_commits(sqlite3 *database) {
   Wal *wal = wal_of(database);
   if (memcmp((const void *)wal->apWiData[0], wal->pPending->newest, sizeof(WalIndexHdr)) != 0) {
-    const int code = walLockExclusive(wal, WAL_WRITE_LOCK, 1);
+    const int code = take_write_lock(wal);
     if (code != SQLITE_OK) return code;
     publish(wal);
-    walUnlockExclusive(wal, WAL_WRITE_LOCK, 1);
+    release_write_lock(wal);
   }
   wal->pPending = 0;
   return SQLITE_OK;
@@ -83,7 +111,7 @@ void rqlite_written_pages(sqlite3 *database, void (*visit)(void *, uint32_t), vo
   Wal *wal = wal_of(database);
   const u32 last = MAX(wal->writeLock ? wal->hdr.mxFrame : 0, frames_in(wal->pPending->newest));
   for (u32 frame = frames_in(wal->pPending->undo_point) + 1; frame <= last; frame++) {
-    visit(visitor, walFramePgno(wal, frame));
+    IN_WAL_INDEX(wal, visit(visitor, walFramePgno(wal, frame)));
   }
 }
 
@@ -138,17 +166,24 @@ static int drop_frames(Wal *wal, u32 first, Bitvec *obsolete) {
 }
 
 // Drops the obsolete ones among the last `frames` frames, which are pending, if there are `obsolete_min` or
-// more. After an error other than SQLITE_BUSY_SNAPSHOT, all of these frames are lost. Precondition: no
+// more. After an error other than SQLITE_BUSY, all of these frames are lost. Precondition: no
 // transaction writes.
 int rqlite_compact_wal(sqlite3 *database, uint32_t frames, uint32_t obsolete_min) {
   Wal *wal = wal_of(database);
   // A connection that has not read the newest commit yet cannot go on from it.
-  if (memcmp(&wal->hdr, wal->pPending->newest, sizeof wal->hdr) != 0) return SQLITE_BUSY_SNAPSHOT;
+  if (memcmp(&wal->hdr, wal->pPending->newest, sizeof wal->hdr) != 0) return SQLITE_BUSY;
   const u32 first = wal->hdr.mxFrame - frames + 1;
   Bitvec *obsolete = sqlite3BitvecCreate(frames);
   u32 count = 0;
-  int code = obsolete == 0 ? SQLITE_NOMEM : find_obsolete_frames(wal, first, obsolete, &count);
-  if (code == SQLITE_OK && count >= MAX(obsolete_min, 1)) code = drop_frames(wal, first, obsolete);
+  int code = SQLITE_NOMEM;
+  if (obsolete != 0) IN_WAL_INDEX(wal, code = find_obsolete_frames(wal, first, obsolete, &count));
+  if (code == SQLITE_OK && count >= MAX(obsolete_min, 1)) {
+    code = take_write_lock(wal);
+    if (code == SQLITE_OK) {
+      IN_WAL_INDEX(wal, code = drop_frames(wal, first, obsolete));
+      release_write_lock(wal);
+    }
+  }
   sqlite3BitvecDestroy(obsolete);
   return code;
 }

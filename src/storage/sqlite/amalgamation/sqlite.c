@@ -132,6 +132,7 @@ static void randomness_for_extensions(int size, void *to);
 
 // These give way to src/storage/sqlite/randomness.cc, where that is linked in.
 #undef sqlite3_randomness
+void sqlite3_randomness(int size, void *to);
 __attribute__((weak)) void rqlite_randomness_for_sqlite(int size, void *to) { sqlite3_own_randomness(size, to); }
 __attribute__((weak)) void sqlite3_randomness(int size, void *to) { sqlite3_own_randomness(size, to); }
 
@@ -158,7 +159,7 @@ int rqlite_has_orphans(sqlite3 *database) {
 // How many frames of the main database's WAL are committed.
 unsigned long rqlite_wal_frames(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  return wal != 0 ? walIndexHdr(wal)->mxFrame : 0;
+  return wal != 0 ? newest_header(wal)->mxFrame : 0;
 }
 
 // The same if SQLite has not reported the last commit to the WAL hook, which it then never does. Otherwise 0.
@@ -167,7 +168,7 @@ unsigned long rqlite_take_unreported_frames(sqlite3 *database) { return sqlite3W
 // The size of the main database with the commits in the WAL; 0 if that has none.
 long long rqlite_wal_database_bytes(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  return wal != 0 ? (long long)walIndexHdr(wal)->nPage * sqlite3BtreeGetPageSize(database->aDb[0].pBt) : 0;
+  return wal != 0 ? (long long)newest_header(wal)->nPage * sqlite3BtreeGetPageSize(database->aDb[0].pBt) : 0;
 }
 
 // The size of the main database's free pages; 0 if its header cannot be read. Runs no statement, so it changes
@@ -210,7 +211,7 @@ signed char *rqlite_next_auto_vacuum(sqlite3 *database) { return &database->next
 // A number that grows with each transaction that is committed to the main database's WAL.
 unsigned int rqlite_commits(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  return wal != 0 ? walIndexHdr(wal)->iChange : 0;
+  return wal != 0 ? newest_header(wal)->iChange : 0;
 }
 
 // Functions whose calls take no longer than reading their arguments.

@@ -19,10 +19,12 @@ void rqlite_unlock_wal(sqlite3 *database) {
 // As the end of a checkpoint in the mode TRUNCATE. The caller holds all locks.
 void rqlite_restart_wal(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  memcpy(&wal->hdr, (const void *)walIndexHdr(wal), sizeof wal->hdr);
+  memcpy(&wal->hdr, (const void *)newest_header(wal), sizeof wal->hdr);
   u32 salt;
   sqlite3_own_randomness(sizeof salt, &salt);
-  walRestartHdr(wal, salt);
+  wal->writeLock = 1;
+  IN_WAL_INDEX(wal, walRestartHdr(wal, salt));
+  wal->writeLock = 0;
   // With an unchanged header, this connection would trust the old pages in its cache.
   memset(&wal->hdr, 0, sizeof wal->hdr);
 }

@@ -103,9 +103,9 @@ Error PendingCommits::compact(From from, std::uint32_t& examined, std::uint64_t 
   if (frames - examined < obsolete_min) return {};
   const std::uint64_t commits = connection_->wal_position().commits;
   const int code = rqlite_compact_wal(database, frames, obsolete_min);
-  // A write that found the disk full has left the connection's copy of the header outdated. Its
-  // next read renews that, and a later call compacts these frames too.
-  if (code == SQLITE_BUSY_SNAPSHOT) return {};
+  // A reader has the write lock, or a write that found the disk full has left the connection's copy
+  // of the header outdated until its next read. A later call compacts these frames too.
+  if (code == SQLITE_BUSY) return {};
   if (code != SQLITE_OK) {
     // SQLite has run no statement, so the connection has no text for the error.
     const Fault fault = code == SQLITE_FULL ? Fault::kDiskFull : Fault::kStorage;
