@@ -66,6 +66,15 @@ def test_function_of_an_extension_wins(start_node, make_node, home):
     without.client.must("DROP TABLE t")
 
 
+@pytest.mark.parametrize("function, status", [("median", 400), ("unknown", 200)])
+def test_load_refuses_a_constraint_that_would_stop_members_of_0_6_0(node, home, function, status):
+    with contextlib.closing(sqlite3.connect(home / "other.db")) as other:
+        other.create_function(function, 1, bool, deterministic=True)
+        other.executescript(f"CREATE TABLE t(a CHECK({function}(a)) CHECK(a > 1));"
+                            "PRAGMA ignore_check_constraints=ON; INSERT INTO t VALUES(1)")
+    assert node.client.send("POST", "/db/load", (home / "other.db").read_bytes()).status == status
+
+
 @pytest.mark.parametrize("call", ["libsql_vector_idx(v)", "vector_extract(v)"])
 def test_index_that_another_function_of_the_same_name_has_filled_loads(node, home, call):
     with contextlib.closing(sqlite3.connect(home / "other.db")) as other:

@@ -12,7 +12,11 @@ static int fails_file_check(const struct sqlite3 *, const struct Index *, const 
 
 #else
 
-void rqlite_begin_file_check(sqlite3 *db) { db->derived.checks_file = db->derived.ignores_content = 1; }
+void rqlite_begin_file_check(sqlite3 *db) {
+  db->derived.checks_file = db->derived.ignores_content = 1;
+  // SQLite would skip the CHECK constraints, which the members' writers must read. The pager stays read-only.
+  db->aDb[0].pBt->pBt->btsFlags &= ~BTS_READ_ONLY;
+}
 
 // Until the schema is read again.
 void rqlite_forget_index(sqlite3 *db, const char *name) {
