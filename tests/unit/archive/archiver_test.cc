@@ -161,7 +161,7 @@ TEST_F(ArchiverTest, RequestsThatChangeNothingWaitForAChange) {
   clock_.advance(Archiver::kIdleUploadEvery);
   upload();
   EXPECT_EQ(restored(), "a-b-");
-  EXPECT_EQ(bucket_.segments("c", history_.last())->back().unix_milliseconds, 0);
+  EXPECT_EQ(bucket_.segments("c", history_.last())->back().unix_milliseconds, Object::kUnchanged);
 }
 
 TEST_F(ArchiverTest, OldCopyStoresNothingUntilTheFolderIsGone) {

@@ -101,14 +101,20 @@ TEST_F(PipelineTest, UnsentBatchIsNotStored) {
 
 TEST_F(PipelineTest, RefusedBatchIsNotStored) {
   add_and_send({"a"});
-  for (const Code code : {Code::kNotLeader, Code::kNoLeader, Code::kUnavailable, Code::kFull,
-                          Code::kDiskFull, Code::kFailed}) {
+  for (const Code code :
+       {Code::kNotLeader, Code::kNoLeader, Code::kUnavailable, Code::kFull, Code::kDiskFull}) {
     EXPECT_EQ(pipeline_.possible_to(), 10u);
     (void)fail("a", code);
     EXPECT_EQ(pipeline_.possible_to(), 9u);
     time_ += 1s;
     EXPECT_THAT(send(), ElementsAre("a"));
   }
+}
+
+TEST_F(PipelineTest, BatchMayBeStoredAfterAnErrorOfTheLeader) {
+  add_and_send({"a"});
+  (void)fail("a", Code::kFailed);
+  EXPECT_EQ(pipeline_.possible_to(), 10u);
 }
 
 TEST_F(PipelineTest, RefusedRetryMayBeStoredByEarlierAttempt) {
