@@ -505,7 +505,8 @@ long long rqlite_rows_to_drop(sqlite3_stmt *statement, const char *first_table) 
     KeyInfo no_key = {0};  // counting compares nothing
     BtCursor rows;
     sqlite3BtreeCursorZero(&rows);
-    if (sqlite3BtreeCursor(tree, table->tnum, 0, HasRowid(table) ? 0 : &no_key, &rows) ||
+    if (sqlite3BtreeLockTable(tree, (int)table->tnum, 0) ||
+        sqlite3BtreeCursor(tree, table->tnum, 0, HasRowid(table) ? 0 : &no_key, &rows) ||
         sqlite3BtreeCount(db, &rows, &count)) {
       count = 0;
     }
