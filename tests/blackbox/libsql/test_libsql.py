@@ -14,7 +14,7 @@ from node import eventually
 from protocols.streams import (ENDLESS, Stream, atomic, batch, bearer, encoded, execute, ok,
                                open_transactions, running, statement, stop)
 from queues import in_background
-from samples import FAMILY, MIGRATION, VALUES
+from transaction_samples import FAMILY, MIGRATION, VALUES
 from scrubs import NOTHING, scrub
 
 CLOSE = {"type": "close"}

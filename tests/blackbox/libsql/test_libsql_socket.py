@@ -10,7 +10,7 @@ from members import INSERT, TABLE
 from node import eventually
 from protocols.hrana_socket import BINARY, HANDSHAKE, PING, PONG, HranaSocket, frame_head
 from protocols.streams import ENDLESS, NO_EXPIRY, batch, open_transactions, running, statement, stop
-from samples import VALUES
+from transaction_samples import VALUES
 
 PROTOCOL_ERROR, NOT_TEXT, POLICY, TOO_BIG = 1002, 1003, 1008, 1009
 SHARED_FLAGS = NO_EXPIRY

@@ -17,7 +17,7 @@ from node import ROOT, eventually
 from protocols.exposition import parse
 from protocols.streams import ENDLESS, Transaction, open_transactions, running
 from queues import in_background, run_threads
-from samples import FAMILY, MIGRATION, VALUES
+from transaction_samples import FAMILY, MIGRATION, VALUES
 from scrubs import NOTHING, scrub
 
 ACCOUNTS = ("CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance)", "INSERT INTO accounts VALUES(7, 100)")
