@@ -11,8 +11,6 @@ long long rqlite_next_token(const char *text, int *kind, int *other_kind) {
   return length;
 }
 
-int rqlite_parse_token(unsigned short *states, int size, int room, int kind);
-
 // libSQL's ALTER TABLE t ALTER COLUMN c TO continues as ADD COLUMN does (alter_column.c). Before TO,
 // the parser's stack ends with ALTER, COLUMN even if that is omitted, and the name.
 #define TOKENS_OF_ALTER_COLUMN 3

@@ -12,11 +12,11 @@ static Wal *wal_of(sqlite3 *database) {
 }
 
 // SQLite marks all code that touches the WAL's index, because on Windows it catches page faults there.
-#define IN_WAL_INDEX(wal, statement) \
-  do {                               \
-    VVA_ONLY((wal)->nSehTry++;)      \
-    statement;                       \
-    VVA_ONLY((wal)->nSehTry--;)      \
+#define IN_WAL_INDEX(wal, expression) \
+  do {                                \
+    VVA_ONLY((wal)->nSehTry++;)       \
+    (expression);                     \
+    VVA_ONLY((wal)->nSehTry--;)       \
   } while (0)
 
 // With the pending commits.
