@@ -78,7 +78,7 @@ const char* rqlite_malformed_own_table(struct sqlite3* db);
 
 // grammar.c
 long long rqlite_next_token(const char* text, int* kind, int* other_kind);
-int rqlite_parse_token(unsigned short* states, int size, int room, int kind);
+int rqlite_parse_token(unsigned short* states, int size, int capacity, int kind);
 
 // late_pragma.c
 void rqlite_honor_late_pragma(struct sqlite3* db, int honors);

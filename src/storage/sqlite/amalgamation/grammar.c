@@ -28,14 +28,14 @@ static int precedes_altered_column(int state) {
 
 // Gives a token, or 0 for the end of the text, to the parser whose stack is `states`. It begins as
 // one zero. Returns the new size of the stack; 0 after a syntax error, or if the stack exceeds
-// `room`; -1 if the text is whole.
-int rqlite_parse_token(unsigned short *states, int size, int room, int kind) {
+// `capacity`; -1 if the text is whole.
+int rqlite_parse_token(unsigned short *states, int size, int capacity, int kind) {
   if (kind >= YYNTOKEN || kind == TK_ILLEGAL) return 0;
   if (kind == TK_TO && size > TOKENS_OF_ALTER_COLUMN && precedes_altered_column(states[size - 2])) {
-    size = rqlite_parse_token(states, size - TOKENS_OF_ALTER_COLUMN, room, TK_ADD);
+    size = rqlite_parse_token(states, size - TOKENS_OF_ALTER_COLUMN, capacity, TK_ADD);
     kind = TK_COLUMNKW;
   }
-  while (size < room) {
+  while (size < capacity) {
     YYACTIONTYPE action = yy_find_shift_action((YYCODETYPE)kind, states[size - 1]);
     if (action >= YY_MIN_REDUCE) {
       const int rule = action - YY_MIN_REDUCE;
