@@ -9,6 +9,7 @@
 #include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
+#include "services/requests/statements.h"
 #include "storage/command/effect.h"
 
 namespace rqlite::hrana {
@@ -409,12 +410,9 @@ requests::Statements encode(const Client& client, std::span<const Stream::Statem
 void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then) {
   using Response = Result<requests::Requests::Response>;
   // A follower may not have the table yet that the client has just created.
-  command::RequestReader reader(command::first_request(request));
-  const bool describes = reader.flags().describes;
+  const bool describes = command::RequestReader(command::first_request(request)).flags().describes;
   reads_only |= !client_.may_write;
-  bool may_write = false;
-  while (!reads_only && !describes && !may_write && reader.next_text())
-    may_write = sql::verb_of(reader.sql()) != sql::Verb::kSelect;
+  const bool may_write = !reads_only && !describes && !requests::surely_reads(request);
   auto report = [this, may_write, then = std::move(then)](Response response) {
     if (!response.ok() && may_write && command::may_be_stored(response.error()))
       return then(Status(Code::kUnknown, response.error().text()));

@@ -59,8 +59,8 @@ class StatementsWriter {
   Bytes to_run_;    // the text to run instead; empty: last_sql_ itself
 };
 
-// Whether the encoded request has statements, and stores nothing whatever the schema is. A node
-// that passes a request on may end only such a one when its client disconnects.
+// Whether the encoded request has statements, and stores nothing with any schema. A node may abort
+// a forwarded request whose client has disconnected only if this is true.
 bool surely_reads(BytesView request);
 
 // Why the statements must not be written, as text for the client; empty if they may. `copies` is
