@@ -100,13 +100,16 @@ Status choose_branch(const Bucket& bucket, Plan& plan) {
   Result<std::vector<Branch>> branches = find_branches(bucket, kLinksChecked);
   if (!branches.ok()) return branches.error();
   if (branches->empty()) return {};
-  const Result<std::int64_t> changed_at =
-      bucket.last_change_in(plan.segments, plan.base->unix_milliseconds);
-  if (!changed_at.ok()) return changed_at.error();
-  Branch chosen{*plan.base, std::max(plan.base->unix_milliseconds, *changed_at)};
+  Branch chosen{*plan.base, plan.base->unix_milliseconds};
   // The time of a backup is not that of its last change.
-  const auto own = std::ranges::find(*branches, chosen.base, &Branch::base);
-  if (own != branches->end()) chosen = *own;
+  if (const auto own = std::ranges::find(*branches, chosen.base, &Branch::base);
+      own != branches->end()) {
+    chosen = *own;
+  } else {
+    const Result<std::int64_t> changed_at = bucket.last_change_in(plan.segments, chosen.changed_at);
+    if (!changed_at.ok()) return changed_at.error();
+    chosen.changed_at = std::max(chosen.changed_at, *changed_at);
+  }
   std::erase_if(*branches,
                 [&](const Branch& each) { return each.base.cluster == chosen.base.cluster; });
   for (Branch& each : *branches) {
