@@ -516,7 +516,8 @@ Status Node::open_discovery() {
 
 Status Node::get_into_cluster(const std::function<bool()>& stop_is_wanted) {
   Clustering clustering({options_, *cluster_, *store_, discovery_.get(), clock_, stop_is_wanted,
-                         peers_.join, restore_.has_backup(), new_cluster_id_});
+                         start_stop_.get_token(), peers_.join, restore_.has_backup(),
+                         new_cluster_id_});
   clustering_ = &clustering;
   Status status = clustering.run();
   clustering_ = nullptr;
@@ -538,23 +539,6 @@ std::uint64_t Node::founders() const {
 bool Node::founds() const {
   // A node that has promised to found a cluster with others must not found one alone.
   return options_.is_alone() && may_found() && !cluster_->founder().is_bound();
-}
-
-restore::Context Node::restore_context() const {
-  return {.files = posix_file_system(),
-          .clock = clock_,
-          .connection = connection_,
-          .environment = process_environment(),
-          .stop = start_stop_.get_token(),
-          .release = kRelease,
-          .directory = options_.data_directory,
-          .backup_file = options_.auto_backup,
-          .restore_file = options_.auto_restore,
-          .recipients = options_.auto_backup_recipient,
-          .identity_file = options_.auto_backup_identity,
-          .database = options_.database,
-          .has_history = options_.history != Nanos::zero(),
-          .is_voter = !options_.raft_non_voter};
 }
 
 Status Node::open_store() {

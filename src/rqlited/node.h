@@ -128,7 +128,6 @@ class Node final : private Drain::Node {
   [[nodiscard]] std::uint64_t founders() const;
   // Whether this node, if it is new, founds a cluster by itself.
   [[nodiscard]] bool founds() const;
-  [[nodiscard]] restore::Context restore_context() const;
   Status open_store();
   // Gives clients and other nodes access to the store.
   Status open_to_all();
@@ -199,7 +198,8 @@ class Node final : private Drain::Node {
   std::unique_ptr<queue::WriteQueue> queue_;
   std::unique_ptr<Discovery> discovery_;  // null: no -disco-mode
   Clustering* clustering_ = nullptr;      // set while get_into_cluster() runs
-  restore::Service restore_{restore_context()};
+  restore::Service restore_{
+      restore_context(options_, clock_, connection_, start_stop_.get_token())};
   const monitoring::Backups monitored_backups_{restore_, clock_};
   ExportedMetrics exported_{options_, clock_};
   ScheduledJobs jobs_{options_.jobs, clock_};

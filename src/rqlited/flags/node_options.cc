@@ -94,6 +94,25 @@ Result<replica::Store::Options> store_options(const Options& options) {
   return store;
 }
 
+restore::Context restore_context(const Options& options, const Clock& clock,
+                                 const sqlite::ConnectionSettings& connection,
+                                 std::stop_token stop) {
+  return {.files = posix_file_system(),
+          .clock = clock,
+          .connection = connection,
+          .environment = process_environment(),
+          .stop = std::move(stop),
+          .release = kRelease,
+          .directory = options.data_directory,
+          .backup_file = options.auto_backup,
+          .restore_file = options.auto_restore,
+          .recipients = options.auto_backup_recipient,
+          .identity_file = options.auto_backup_identity,
+          .database = options.database,
+          .has_history = options.history != Nanos::zero(),
+          .is_voter = !options.raft_non_voter};
+}
+
 Options::Duration heartbeat_timeout(const Options& options) {
   return effective(options.raft_heartbeat_timeout, 1s);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "common/net/header_fields.h"
 #include "common/net/tls_context.h"
 #include "rqlited/flags/options.h"
+#include "services/restore/context.h"
 #include "storage/execution/slow_log.h"
 #include "storage/replica/store.h"
 
@@ -19,6 +21,10 @@ namespace rqlite::rqlited {
 execution::SlowLog slow_log_of(const Options& options);
 // The store's options as far as the flags determine them. Fails if flags contradict each other.
 Result<replica::Store::Options> store_options(const Options& options);
+// The result refers to `clock` and `connection`.
+restore::Context restore_context(const Options& options, const Clock& clock,
+                                 const sqlite::ConnectionSettings& connection,
+                                 std::stop_token stop);
 
 // The effective -raft-heartbeat-timeout: how long a leader may be silent.
 Options::Duration heartbeat_timeout(const Options& options);

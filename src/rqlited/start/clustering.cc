@@ -19,7 +19,6 @@
 #include "common/net/client.h"
 #include "common/net/tls_context.h"
 #include "rqlited/flags/node_options.h"
-#include "rqlited/start/stop_watch.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
@@ -92,7 +91,7 @@ Status check_may_join(const Options& options, replica::Store& store) {
 }
 
 Status Clustering::run() {
-  StopWatch watch(deps_.stop_is_wanted, [this] {
+  const std::stop_callback end_waits(deps_.stop, [this] {
     pause_.stop();
     if (deps_.discovery != nullptr) deps_.discovery->stop();
   });

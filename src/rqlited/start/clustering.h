@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -81,7 +82,7 @@ Status check_may_join(const Options& options, replica::Store& store);
 // In the first case, a node without data whose cluster is being recovered joins a peer. With a
 // key-value store, the node keeps the key up to date from then on.
 //
-// Blocks; one thread. Another thread watches for a stop, which ends all waits at once.
+// Blocks; one thread. A stop ends all waits at once.
 class Clustering {
  public:
   struct Dependencies {
@@ -91,6 +92,7 @@ class Clustering {
     Discovery* discovery;  // null: no -disco-mode
     const Clock& clock;
     std::function<bool()> stop_is_wanted;
+    std::stop_token stop;  // is requested soon after that returns true
     // Addresses of the members of a cluster that is being recovered. Empty: do not join one.
     std::vector<std::string> peers;
     // This node founds a cluster alone, and has the backup that the cluster begins with.
