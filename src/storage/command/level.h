@@ -112,6 +112,13 @@ constexpr bool has_added_functions(std::uint32_t level) { return level >= kSixth
 // (Replacement::origin).
 constexpr bool records_origin(std::uint32_t level) { return level >= kSixthLevel; }
 
+// Level 7.
+inline constexpr std::uint32_t kSeventhLevel = 7;
+
+// A first attempt (Header::first_steps) pays for the bytes that it skips in a large row, and ends
+// within an instruction that deletes many rows.
+constexpr bool has_strict_first_attempts(std::uint32_t level) { return level >= kSeventhLevel; }
+
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).
 extern const std::uint32_t kLevelMax;

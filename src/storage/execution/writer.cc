@@ -207,7 +207,10 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   const bool has_own_time = unix_milliseconds != 0 && command::uses_acceptance_time(level());
   vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
-  if (has_first_steps()) connection_->meter().begin_first_attempt(entry_.first_steps);
+  if (has_first_steps()) {
+    connection_->meter().begin_first_attempt(entry_.first_steps,
+                                             command::has_strict_first_attempts(level()));
+  }
   rewritten_bytes_before_ = entry_.is_tentative ? entry_rewritten_bytes_ : 0;
   connection_->meter().set_rewritten_bytes(rewritten_bytes_before_);
   if (connection_->is_autocommit()) commits_before_ = commits();

@@ -87,6 +87,8 @@ void Meter::start(const Budget& budget) {
   counters_.stop = kRqliteMeterRuns;
   set_steps(budget.steps);
   counters_.is_first_attempt = 0;
+  counters_.is_strict = 0;
+  counters_.surcharge = 0;
   counters_.disk_bytes_max = limit_of(budget.disk_bytes);
   counters_.disk_bytes = 0;
   counters_.main = {};
@@ -106,9 +108,10 @@ void Meter::start(const Budget& budget) {
   is_local_ = false;
 }
 
-void Meter::begin_first_attempt(std::uint64_t steps) {
+void Meter::begin_first_attempt(std::uint64_t steps, bool is_strict) {
   set_steps(steps);
   counters_.is_first_attempt = 1;
+  counters_.is_strict = is_strict ? 1 : 0;
 }
 
 void Meter::set_steps(std::uint64_t steps) {

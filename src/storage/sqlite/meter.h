@@ -28,8 +28,9 @@ class Meter {
   // Begins to count from zero.
   void start(const Budget& budget);
   // Call right after start(): the shared account gets only these steps, fewer than the budget's,
-  // and the bytes of functions and full-text tables cost it more.
-  void begin_first_attempt(std::uint64_t steps);
+  // and the bytes of functions and full-text tables cost it more. For `is_strict`, see
+  // command::has_strict_first_attempts().
+  void begin_first_attempt(std::uint64_t steps, bool is_strict);
   // The same as start() for work that no other member repeats, so that what modules do while a
   // statement is prepared can count too. `is_ended` is for interrupt_while().
   void start_alone(const Budget& budget, const std::function<bool()>& is_ended);
@@ -53,8 +54,12 @@ class Meter {
   // the disk space that the shared one has left. Each call changes to the other account.
   void change_account();
 
-  // Precondition: begin_first_attempt() was not called.
+  // Precondition for both: begin_first_attempt() was not called.
   [[nodiscard]] std::uint64_t steps_used() const;
+  // What a strict first attempt would have paid for the same work.
+  [[nodiscard]] std::uint64_t steps_as_first_attempt() const {
+    return steps_used() + static_cast<std::uint64_t>(counters_.surcharge);
+  }
   // The disk space of the rows that the main database has gained since start(), less those lost,
   // and of the gaps between them.
   [[nodiscard]] std::int64_t growth() const;

@@ -20,7 +20,7 @@ TEST_F(MeterTest, FirstAttemptRunsOutOfStepsOrChangesNothing) {
   Meter& meter = writer().meter();
   const auto result_of = [&](const char* sql, std::uint64_t first_steps) {
     meter.start({.memory_bytes = 2000});
-    if (first_steps != 0) meter.begin_first_attempt(first_steps);
+    if (first_steps != 0) meter.begin_first_attempt(first_steps, /*is_strict=*/true);
     meter.set_counting(true);
     const std::string rows = apply(sql);
     return meter.exceeded() == Meter::Limit::kNone ? rows : meter.excess().text;
@@ -39,6 +39,28 @@ TEST_F(MeterTest, FirstAttemptRunsOutOfStepsOrChangesNothing) {
       }
     }
   }
+}
+
+// The frozen level 6 lets these statements finish.
+TEST_F(MeterTest, StrictFirstAttemptEndsAtWorkThatTakesFewInstructions) {
+  ASSERT_EQ(apply("CREATE TABLE files AS SELECT zeroblob(100000) AS content, value AS name "
+                  "FROM generate_series(1, 20)"),
+            "");
+  Meter& meter = writer().meter();
+  const auto finishes = [&](const char* sql, bool is_strict) {
+    meter.start({});
+    meter.begin_first_attempt(5000, is_strict);
+    meter.set_counting(true);
+    (void)apply(sql);
+    return meter.exceeded() == Meter::Limit::kNone;
+  };
+  EXPECT_FALSE(finishes("SELECT sum(name) FROM files", true));
+  EXPECT_TRUE(finishes("SELECT sum(name) FROM files", false));
+  EXPECT_FALSE(finishes("DELETE FROM files", true));
+  meter.start({});
+  EXPECT_EQ(apply("SELECT sum(name) FROM files"), apply("SELECT 210"));
+  EXPECT_LT(meter.steps_used(), 5000U);
+  EXPECT_GT(meter.steps_as_first_attempt(), 50'000U);
 }
 
 }  // namespace

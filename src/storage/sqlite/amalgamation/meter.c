@@ -61,6 +61,7 @@ static int fail_like_allocation(struct sqlite3_value *);
 static struct Unmetered begin_unmetered(struct sqlite3 *, struct sqlite3_value *record);
 static void end_unmetered(struct sqlite3 *, const struct Unmetered *);
 static void charge_conversion(const struct sqlite3_value *);
+static void charge_skipping(struct sqlite3 *, const int64_t *steps, int64_t bytes);
 static int charge_decoding(struct sqlite3 *, int bytes);
 static void release_values(struct VdbeFrame *);
 static struct RqliteDiskMark disk_mark(const struct sqlite3 *);
@@ -137,7 +138,25 @@ static void charge_conversion(const Mem *value) {
 // only begins again when it has too many steps, and cannot be cancelled until then. So it pays for the slowest work. The
 // checks stay where they are, because history replays a request without a first attempt.
 static void charge_first_attempt(sqlite3 *db, int64_t steps) {
-  if (db->meter.is_first_attempt && counts(db)) db->meter.steps_after_check -= steps;
+  if (!counts(db)) return;
+  db->meter.surcharge += steps;
+  if (db->meter.is_first_attempt) db->meter.steps_after_check -= steps;
+}
+
+// A strict first attempt that has used up its steps does not wait for the next check, which slow work may put off for
+// seconds.
+static int ends_first_attempt(struct RqliteMeter *meter) {
+  if (!meter->is_strict || meter->steps_to_check + meter->steps_after_check >= 0) return 0;
+  stop_meter(meter, kRqliteMeterSteps);
+  return 1;
+}
+
+// Called before a column is read from overflow pages. SQLite walks through the pages of all `bytes` before it.
+static void charge_skipping(sqlite3 *db, const int64_t *steps, int64_t bytes) {
+  struct RqliteMeter *meter = &db->meter;
+  if (steps != &meter->steps_to_check || (meter->is_first_attempt && !meter->is_strict)) return;
+  charge_first_attempt(db, bytes / BYTES_PER_STEP);
+  (void)ends_first_attempt(meter);
 }
 
 // Called by a module before it takes `bytes` apart. One instruction may do that very often.
@@ -558,6 +577,7 @@ static int refund_row(const MemPage *page, int64_t payload_bytes) {
   if (!counts(db) || (page->intKey && !page->leaf)) return SQLITE_OK;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
   db->meter.steps_to_check -= 1 + bytes / (8 * BYTES_PER_STEP);  // one instruction may delete a whole table
+  if (ends_first_attempt(&db->meter)) return SQLITE_INTERRUPT;
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
   const int64_t refunded = take_from_file(page->pBt, bytes);
   if (!is_database(page->pBt)) return SQLITE_OK;

@@ -74,6 +74,8 @@ struct RqliteMeter {
   int64_t steps_to_check;
   int64_t steps_after_check;
   int is_first_attempt;  // see charge_first_attempt()
+  int is_strict;         // see ends_first_attempt()
+  int64_t surcharge;     // the further steps that a first attempt pays, or would pay
 
   int64_t disk_bytes_max;
   int64_t disk_bytes;  // the sum of the peaks of all open files
