@@ -29,7 +29,7 @@ std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t merged_bytes) cons
   std::size_t statements = 0;
   for (const InFlightBatch& each : in_flight_) {
     // After a lost batch, no later one could be applied.
-    if (each.in_vain || (each.attempt == 0 && !each.is_open && merged_bytes == 0))
+    if (each.in_vain || (!each.awaits_answer && !each.is_open && merged_bytes == 0))
       return std::nullopt;
     statements += each.statements;
   }
@@ -90,7 +90,7 @@ void Pipeline::close_through(std::uint64_t number) {
 std::optional<std::size_t> Pipeline::first_unsent() const {
   for (std::size_t i = 0; i < std::min(in_flight_.size(), limits_.batches); i++) {
     if (in_flight_[i].is_merged && i >= kMergedSentMax) break;
-    if (in_flight_[i].attempt != 0) continue;
+    if (in_flight_[i].awaits_answer) continue;
     if (i > 0 && (in_flight_[i].was_sent || bytes_after_deferral_)) break;
     return i;
   }
@@ -110,24 +110,17 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_
   InFlightBatch& next = in_flight_[*first_unsent()];
   const bool is_repeated = std::exchange(next.was_sent, true);
   next.was_first = &next == &in_flight_.front();
-  next.attempt = ++attempts_;
+  next.awaits_answer = true;
   next.in_vain = next.is_open = false;
   next.asks = next.here.has_value();
-  if (next.here) return Send{next.first, next.attempt, {}, next.here->index};
-  return Send{next.first, next.attempt, encode_batch(next.requests, level, next.refusal),
-              std::nullopt, is_repeated};
+  if (next.here) return Send{next.first, {}, next.here->index};
+  return Send{next.first, encode_batch(next.requests, level, next.refusal), std::nullopt,
+              is_repeated};
 }
 
 std::deque<Pipeline::InFlightBatch>::iterator Pipeline::find(std::uint64_t first) {
   return std::find_if(in_flight_.begin(), in_flight_.end(),
                       [&](const InFlightBatch& each) { return each.first == first; });
-}
-
-void Pipeline::committed(std::uint64_t first, std::uint64_t attempt) {
-  const auto flight = find(first);
-  if (flight == in_flight_.end() || flight->attempt != attempt || flight->in_vain) return;
-  flight->committed = true;
-  note_progress();
 }
 
 void Pipeline::applied_here(std::uint64_t first, BatchOutcome outcome) {
@@ -162,7 +155,6 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   in_flight_.erase(flight);
   backoff_ = {};
   not_before_ = {};
-  note_progress();
   return completed;
 }
 
@@ -184,15 +176,12 @@ void Pipeline::adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome
 Pipeline::Failure Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {
   const auto flight = find(first);
   if (flight == in_flight_.end()) return Failure::kNoOutage;
-  flight->attempt = 0;
+  flight->awaits_answer = false;
   if (command::may_be_stored(why)) flight->in_doubt = true;
   // If a write fails, its successors may come before it in the log, even if another copy of it is
   // applied by now. They are not affected if a question fails.
   const auto end = flight->asks ? std::next(flight) : in_flight_.end();
-  for (auto each = flight; each != end; ++each) {
-    each->in_vain = true;
-    each->committed = false;
-  }
+  for (auto each = flight; each != end; ++each) each->in_vain = true;
   if (can_never_be_stored(why) && flight->refusal.empty() && !flight->here) {
     flight->refusal = why.text();
     return Failure::kReplaced;
@@ -206,19 +195,10 @@ Pipeline::Failure Pipeline::failed(std::uint64_t first, const Status& why, TimeP
 std::uint64_t Pipeline::possible_to() const {
   std::uint64_t possible = committed_;
   for (const InFlightBatch& each : in_flight_) {
-    if (each.attempt == 0 && !each.in_doubt && each.last() > committed_) break;
+    if (!each.awaits_answer && !each.in_doubt && each.last() > committed_) break;
     possible = std::max(possible, each.last());
   }
   return possible;
-}
-
-void Pipeline::note_progress() {
-  applied_ = std::max(applied_, completed_to());
-  committed_ = std::max(committed_, applied_);
-  for (const InFlightBatch& each : in_flight_) {
-    if (!each.committed && each.last() > committed_) break;
-    committed_ = std::max(committed_, each.last());
-  }
 }
 
 bool Pipeline::is_applied_here() const {

@@ -46,7 +46,6 @@ class Pipeline {
   // A batch to be sent.
   struct Send {
     std::uint64_t first = 0;  // number of its first request
-    std::uint64_t attempt = 0;
     Bytes batch;
     // If set, the batch is in the log at this index. Ask the leader whether it has applied it,
     // instead of sending it again.
@@ -93,8 +92,6 @@ class Pipeline {
   [[nodiscard]] std::optional<Send> next_to_send(TimePoint now,
                                                  std::uint32_t level = command::kFirstLevel);
 
-  // The batch of this attempt is committed.
-  void committed(std::uint64_t first, std::uint64_t attempt);
   // This node has applied the batch, so it is committed. It stays until the leader has applied it
   // too, because a client that reads from the leader might miss it.
   void applied_here(std::uint64_t first, BatchOutcome outcome);
@@ -123,7 +120,8 @@ class Pipeline {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Arrival of the oldest request. Precondition: batches() > 0.
   [[nodiscard]] TimePoint oldest() const { return in_flight_.front().arrived; }
-  // The highest number up to which all requests are applied, or committed; 0: none yet.
+  // The highest number up to which the leader has applied all requests, and the same for the leader
+  // or this node; 0: none yet.
   [[nodiscard]] std::uint64_t applied_to() const { return applied_; }
   [[nodiscard]] std::uint64_t committed_to() const { return committed_; }
   // The same for requests that the pipeline has returned, which may take longer.
@@ -143,11 +141,8 @@ class Pipeline {
     std::size_t bytes = 0;
     TimePoint arrived;  // of the oldest request
     TimePoint taken;
-    std::uint64_t attempt = 0;  // the last one; 0: must be sent
-    // This batch or an earlier one has failed since the last attempt, so a commit notice for that
-    // attempt does not count.
-    bool in_vain = false;
-    bool committed = false;
+    bool awaits_answer = false;  // false: it must be sent
+    bool in_vain = false;        // this batch or an earlier one has failed since the last attempt
     std::optional<BatchOutcome> here;  // set if this node has applied it
     bool asks = false;                 // the last attempt only asked whether the leader has, too
     bool in_doubt = false;             // an earlier attempt may have stored it
@@ -168,14 +163,12 @@ class Pipeline {
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
   CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
                           TimePoint now);
-  void note_progress();
   void adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome);
 
   const Limits limits_;
   std::deque<InFlightBatch> in_flight_;
   std::size_t requests_ = 0;
   std::size_t bytes_ = 0;                            // of the batches
-  std::uint64_t attempts_ = 0;                       // so far
   std::optional<std::size_t> bytes_after_deferral_;  // the limit for a batch
   std::chrono::nanoseconds backoff_{};
   TimePoint not_before_{};

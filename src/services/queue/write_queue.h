@@ -184,7 +184,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void on_spooler_progress(std::vector<Request> requests, const Replay::Progress& replay) override
       EXCLUDES(mutex_);
 
-  void on_committed(std::uint64_t first, std::uint64_t attempt) EXCLUDES(mutex_);
   void on_applied(std::uint64_t first, raft::Index index,
                   std::vector<command::RequestResult> results) EXCLUDES(mutex_);
   // A finished batch whose waiters must be called.

@@ -10,9 +10,7 @@ namespace rqlite::queue {
 
 class WriteQueue::Answer final : public replica::WriteCallback {
  public:
-  Answer(WriteQueue& queue, std::uint64_t first, std::uint64_t attempt)
-      : queue_(queue), first_(first), attempt_(attempt) {}
-  void committed() override { queue_.on_committed(first_, attempt_); }
+  Answer(WriteQueue& queue, std::uint64_t first) : queue_(queue), first_(first) {}
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
     queue_.on_applied(first_, index, std::move(results));
   }
@@ -21,7 +19,6 @@ class WriteQueue::Answer final : public replica::WriteCallback {
  private:
   WriteQueue& queue_;
   const std::uint64_t first_;
-  const std::uint64_t attempt_;
 };
 
 void WriteQueue::send_due() {
@@ -34,7 +31,7 @@ void WriteQueue::send_due() {
     sending_ = true;
     while (std::optional<Pipeline::Send> send = next_to_send()) {
       const std::uint64_t first = send->first;
-      auto answer = std::make_unique<Answer>(*this, first, send->attempt);
+      auto answer = std::make_unique<Answer>(*this, first);
       mutex_.unlock();
       if (send->stored_at) {
         target_.confirm(*send->stored_at, std::move(answer));
@@ -82,11 +79,6 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   const bool stays_open = merging_.bytes() > 0 && !draining_ && batch.reason == FlushReason::kSize;
   pipeline_.close_through(stays_open ? flush_to_ : accepted_);
   return pipeline_.next_to_send(now, level);
-}
-
-void WriteQueue::on_committed(std::uint64_t first, std::uint64_t attempt) {
-  MutexLock lock(mutex_);
-  pipeline_.committed(first, attempt);
 }
 
 void WriteQueue::on_applied(std::uint64_t first, raft::Index index,

@@ -135,7 +135,7 @@ void FakeConsensus::step() {
 
 void FakeConsensus::heal() {
   MutexLock lock(mutex_);
-  faults_ = {0, 0, 0, 0, 0, 0};
+  faults_ = {0, 0, 0, 0, 0};
   leaderless_ = 0;
 }
 
@@ -173,10 +173,6 @@ void FakeConsensus::commit() {
     (void)promised_.applied(place, index, std::vector<command::RequestResult>(entry.names.size()));
     durable_to_ = entry.first + entry.names.size() - 1;
   }
-  if (!entry.waiting || random_.chance(faults_.silent)) return;
-  raft_says_.emplace_back([waiting = entry.waiting] {
-    if (*waiting) (*waiting)->committed();
-  });
 }
 
 void FakeConsensus::apply() {

@@ -29,7 +29,6 @@ class FakeConsensus final : public replica::BatchSink {
     double refused = 0.1;      // for each batch: it is not logged
     double hopeless = 0.02;    // likewise, with a final error
     double repeated = 0.1;     // for each batch: there is a second copy
-    double silent = 0.3;       // for each entry: committed() is not called
     double leader_lost = 0.1;  // for each step
     double stalled = 0.05;     // for each step: the outcome of committed entries becomes unknown
   };

@@ -31,7 +31,6 @@ class PipelineTest : public ::testing::Test {
   std::vector<std::string> send() {
     std::vector<std::string> sent;
     while (const std::optional<Pipeline::Send> each = pipeline_.next_to_send(now())) {
-      attempt_of_[each->first] = each->attempt;
       const auto own = first_of_.find(each->batch);
       const bool refused = own == first_of_.end() || own->second != each->first;
       sent.push_back(refused ? refusals_in(each->batch) : each->batch);
@@ -55,10 +54,6 @@ class PipelineTest : public ::testing::Test {
   Pipeline::Failure fail(const std::string& batch, Code code = Code::kUnavailable) {
     return pipeline_.failed(first_of_[batch], {code, "because"}, now());
   }
-  // Commits the batch's last attempt.
-  void commit(const std::string& batch) {
-    pipeline_.committed(first_of_[batch], attempt_of_[first_of_[batch]]);
-  }
   // Returns whether it was in flight.
   bool apply(const std::string& batch) {
     return pipeline_.applied(first_of_[batch], {}, now()).has_value();
@@ -76,7 +71,6 @@ class PipelineTest : public ::testing::Test {
   std::chrono::nanoseconds time_ = std::chrono::hours(1);
   std::uint64_t next_ = 10;
   std::map<std::string, std::uint64_t> first_of_;
-  std::map<std::uint64_t, std::uint64_t> attempt_of_;
   Pipeline pipeline_{{.batches = 3, .bytes = 100}};
 };
 

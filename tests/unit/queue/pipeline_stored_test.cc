@@ -11,17 +11,6 @@ using ::testing::ElementsAre;
 
 // Committed.
 
-TEST_F(PipelineTest, CommittedPositionEndsAtFirstUncommittedBatch) {
-  add_and_send({"ab", "c", "d"});
-  commit("ab");
-  EXPECT_EQ(pipeline_.committed_to(), 11u);
-  commit("d");
-  EXPECT_EQ(pipeline_.committed_to(), 11u);
-  commit("c");
-  EXPECT_EQ(pipeline_.committed_to(), 13u);
-  EXPECT_EQ(pipeline_.applied_to(), 9u);
-}
-
 TEST_F(PipelineTest, AppliedBatchIsCommitted) {
   add_and_send({"ab", "c"});
   EXPECT_TRUE(apply("ab"));
@@ -30,58 +19,12 @@ TEST_F(PipelineTest, AppliedBatchIsCommitted) {
 
 TEST_F(PipelineTest, CommittedPositionNeverDecreases) {
   add_and_send({"ab", "c"});
-  commit("ab");
+  apply_here("ab");
   (void)fail("ab", Code::kUnknown);
   EXPECT_EQ(pipeline_.committed_to(), 11u);
   time_ += 1s;
-  send();
+  EXPECT_TRUE(pipeline_.next_to_send(now()).has_value());
   EXPECT_EQ(pipeline_.committed_to(), 11u);
-}
-
-TEST_F(PipelineTest, OnlyTheLastAttemptCountsAsCommitted) {
-  add_and_send({"a"});
-  (void)fail("a");
-  commit("a");
-  time_ += 1s;
-  send();
-  pipeline_.committed(10, 1);
-  EXPECT_EQ(pipeline_.committed_to(), 9u);
-  pipeline_.committed(10, 2);
-  EXPECT_EQ(pipeline_.committed_to(), 10u);
-}
-
-// In the log b now comes before a, so it is not applied there.
-TEST_F(PipelineTest, BatchAfterLostOneIsNotCommitted) {
-  add_and_send({"a", "b"});
-  (void)fail("a");
-  commit("b");
-  time_ += 20ms;
-  EXPECT_THAT(send(), ElementsAre("a"));
-  commit("b");
-  commit("a");
-  EXPECT_EQ(pipeline_.committed_to(), 10u);
-  (void)fail("b");
-  (void)apply("a");
-  EXPECT_THAT(send(), ElementsAre("b"));
-  commit("b");
-  EXPECT_EQ(pipeline_.committed_to(), 11u);
-}
-
-TEST_F(PipelineTest, BatchIsNoLongerCommittedWhenPreviousOneIsLost) {
-  add_and_send({"a", "b"});
-  commit("b");
-  (void)fail("a");
-  time_ += 20ms;
-  EXPECT_THAT(send(), ElementsAre("a"));
-  commit("a");
-  EXPECT_EQ(pipeline_.committed_to(), 10u);
-}
-
-TEST_F(PipelineTest, BatchBeforeLostOneStaysCommitted) {
-  add_and_send({"a", "b"});
-  (void)fail("b");
-  commit("a");
-  EXPECT_EQ(pipeline_.committed_to(), 10u);
 }
 
 // What may be stored.
@@ -158,18 +101,7 @@ TEST_F(PipelineTest, BatchBeforeAppliedOneMayBeStored) {
   EXPECT_EQ(pipeline_.applied_to(), 11u);
 }
 
-// The log may have b between the first copy of a, which came too early, and the second one.
-TEST_F(PipelineTest, CommitAfterLostWriteDoesNotCountThoughAnotherCopyIsApplied) {
-  add_and_send({"a", "b"});
-  apply_here("a");
-  (void)fail("a", Code::kUnknown);
-  commit("b");
-  EXPECT_EQ(pipeline_.committed_to(), 10u);
-  apply_here("b");
-  EXPECT_EQ(pipeline_.committed_to(), 11u);
-}
-
-TEST_F(PipelineTest, CommitCountsAfterQuestionAboutEarlierBatchHasFailed) {
+TEST_F(PipelineTest, FailedQuestionAboutABatchHoldsNoLaterOneUp) {
   add_and_send({"a"});
   apply_here("a");
   (void)fail("a", Code::kUnknown);
@@ -178,8 +110,6 @@ TEST_F(PipelineTest, CommitCountsAfterQuestionAboutEarlierBatchHasFailed) {
   add("b");
   EXPECT_THAT(send(), ElementsAre("b"));
   (void)fail("a", Code::kNoLeader);
-  commit("b");
-  EXPECT_EQ(pipeline_.committed_to(), 11u);
   time_ += 1s;
   EXPECT_EQ(pipeline_.next_to_send(now())->stored_at, kHere);
   EXPECT_TRUE(pipeline_.next_slot().has_value());
@@ -212,7 +142,7 @@ TEST_F(PipelineTest, LocallyAppliedBatchesAreTakenInOrderAtEnd) {
 
 TEST_F(PipelineTest, CommittedBatchMayBeStoredDespiteLaterErrors) {
   add_and_send({"a", "b"});
-  commit("a");
+  apply_here("a");
   (void)fail("a", Code::kUnavailable);
   EXPECT_EQ(pipeline_.possible_to(), 11u);  // so its successor may be stored, too
 }

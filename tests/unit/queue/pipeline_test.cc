@@ -45,7 +45,7 @@ TEST_F(PipelineTest, SendNamesPositionOfBatch) {
   (void)fail("ab");
   const std::optional<Pipeline::Send> again = pipeline_.next_to_send(now() + 1s);
   EXPECT_EQ(again->first, 10u);
-  EXPECT_EQ(again->attempt, 3u);
+  EXPECT_TRUE(again->is_repeated);
   EXPECT_EQ(again->batch, "ab");
 }
 
@@ -171,7 +171,6 @@ TEST_F(PipelineTest, ABatchIsAppliedOnce) {
   EXPECT_TRUE(apply("a"));
   EXPECT_FALSE(apply("a"));
   EXPECT_EQ(fail("a", Code::kTooLarge), kNoOutage);
-  commit("a");
   EXPECT_EQ(pipeline_.due(), std::nullopt);
   EXPECT_EQ(pipeline_.batches(), 0u);
 }

@@ -317,7 +317,7 @@ TEST_F(SeveralUnderWayTest, ARequestIsQueuedThenPersistedThenSettled) {
   push_and_wait("b");
   sent.push_back(take("a b"));
   EXPECT_EQ(progress(0), Progress::kQueued);
-  sent[0].callback->committed();
+  tell_listener(sent[0]);
   EXPECT_EQ(progress(1), Progress::kPersisted);
   sent[0].apply({{"a", "broken"}});
   EXPECT_EQ(progress(0), Progress::kSettled);
@@ -330,30 +330,11 @@ TEST_F(SeveralUnderWayTest, RequestsOfEarlierStartAreUnknown) {
   EXPECT_EQ(queue_->progress(first_ - 1), Progress::kUnknown);
 }
 
-TEST_F(SeveralUnderWayTest, AppliedRequestIsSettledWithoutCommitNotice) {
+TEST_F(SeveralUnderWayTest, RequestMaySkipTheStatePersisted) {
   std::vector<Sent> sent = send({"a"});
   sent[0].apply();
   EXPECT_EQ(progress(0), Progress::kSettled);
   EXPECT_EQ(queue_->report().persisted, first_);
-}
-
-TEST_F(SeveralUnderWayTest, ABatchBehindALostOneIsNotPersistedThoughItsEntryIsCommitted) {
-  std::vector<Sent> sent = send({"a", "b"});
-  sent[0].fail(Code::kDiskFull);
-  sent[1].callback->committed();
-  expect_quiet_for(20ms);
-  clock_.advance(20ms);
-  Sent again = take("a");
-  again.callback->committed();
-  EXPECT_EQ(progress(0), Progress::kPersisted);
-  EXPECT_EQ(progress(1), Progress::kQueued);
-  sent[1].fail(Code::kUnavailable);
-  again.apply();
-  Sent behind = take("b");
-  behind.callback->committed();
-  EXPECT_EQ(progress(1), Progress::kPersisted);
-  EXPECT_EQ(queue_->report().persisted, first_ + 1);
-  behind.apply();
 }
 
 // Waiting until a request is settled.

@@ -109,17 +109,6 @@ TEST_F(WriteQueueTest, DestructorReportsWhetherRequestsMayBeStored) {
   EXPECT_THAT(told_.lines(), ElementsAre(kInDoubt, kNotStored));
 }
 
-TEST_F(WriteQueueTest, DestructorReportsPersistedRequests) {
-  push_and_wait("a");
-  Sent sent = target_.take();
-  push("b");
-  sent.callback->committed();
-  queue_->give_up();
-  EXPECT_EQ(queue_->drain(10s), left_behind(0, 1, /*persisted=*/1));
-  EXPECT_THAT(told_.lines(), ElementsAre("a failed: the node stops: the write is in the log and is "
-                                         "applied by its next start"));
-}
-
 TEST_F(WriteQueueTest, RefusedRetryOfUnknownAttemptIsInDoubt) {
   push_and_wait("a");
   target_.take().fail(Code::kUnknown);

@@ -218,7 +218,7 @@ TEST_F(WriteQueueTest, ReportHasPositions) {
   EXPECT_EQ(busy.bytes, encode_request("b").size());
   EXPECT_EQ(busy.accepted, first_ + 1);
   EXPECT_EQ(busy.applied, 0u);
-  sent.callback->committed();
+  tell_listener(sent);
   EXPECT_EQ(queue_->report().persisted, first_);
   EXPECT_EQ(queue_->report().applied, 0u);
   sent.apply();
@@ -243,7 +243,6 @@ TEST_F(WriteQueueTest, TheOldestRequestIsTheOldestThatIsNotSettled) {
   EXPECT_EQ(queue_->report().oldest_age, 1h + 20ms);
   push("c");
   clock_.advance(10ms);
-  sent.callback->committed();
   EXPECT_EQ(queue_->report().oldest_age, 1h + 30ms);
   sent.apply();
   EXPECT_EQ(queue_->report().oldest_age, 10ms);

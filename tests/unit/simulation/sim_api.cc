@@ -97,7 +97,6 @@ class SimApi::Batch final : public replica::WriteCallback {
   Batch(SimApi& api, std::uint64_t first, std::unique_ptr<replica::WriteCallback> queue)
       : api_(api), first_(first), queue_(std::move(queue)) {}
 
-  void committed() override { queue_->committed(); }
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
     queue_->applied(index, std::move(results));
   }
