@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "storage/dedup/outcome_journal.h"
@@ -186,11 +187,10 @@ Status SnapshotFetch::check_room(const SnapshotOffer& offer, const std::string& 
   // The request outcomes are written later, when a failure could not be undone.
   const std::uint64_t needed =
       offer.main_bytes + state.journal.bytes + (state.incoming ? state.incoming->bytes : 0);
-  // If the free space is unknown, a write fails instead.
-  const auto free = to_.files().free_bytes(parent_directory(path));
-  if (!free.ok() || *free >= needed) return {};
+  const std::uint64_t free = DiskSpace(to_.files(), parent_directory(path)).free_bytes();
+  if (free >= needed) return {};
   return {Code::kDiskFull,
-          std::to_string(*free) + " bytes are free where it needs " + std::to_string(needed)};
+          std::to_string(free) + " bytes are free where it needs " + std::to_string(needed)};
 }
 
 Status SnapshotFetch::fetch_file(const Transfer& transfer, SnapshotFile which, std::uint64_t size,

@@ -231,7 +231,7 @@ Status ArchiveService::verify(backup::Storage& storage, const std::string& name,
   }
   Status outcome;
   verify_replays(reader, *found, bases,
-                 {deps_.storage.files, path, deps_.replay, deps_.storage.free_bytes_min}, restore,
+                 {deps_.storage.files, path, deps_.replay, DiskSpace::Use::kCopy}, restore,
                  [&](const Result<std::string>& each) {
                    if (each.ok()) log("uploader", "verified {}", *each);
                    if (outcome.ok()) outcome = each.status();

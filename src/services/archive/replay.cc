@@ -44,8 +44,7 @@ Result<history::Base> read_base(const Reader& reader, const Plan& plan,
 }
 
 Status check_free_space(const ReplayTarget& target) {
-  const Result<std::uint64_t> free = target.files.free_bytes(parent_directory(target.path));
-  if (!free.ok() || *free >= target.free_bytes_min) return free.status();
+  if (DiskSpace(target.files, parent_directory(target.path)).fits(target.use)) return {};
   return {Code::kDiskFull, "there is no disk space to replay the archived writes"};
 }
 

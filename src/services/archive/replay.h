@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "common/base/disk_space.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "services/archive/content.h"
@@ -18,7 +19,7 @@ struct ReplayTarget {
   FileSystem& files;
   std::string path;  // of the database file
   history::Replayer::Options options;
-  std::uint64_t free_bytes_min = 0;  // stay free on its disk
+  DiskSpace::Use use = DiskSpace::Use::kLog;  // a restore may take the whole disk
 };
 
 struct Replayed {

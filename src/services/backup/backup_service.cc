@@ -65,15 +65,14 @@ std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
   service->uploader_ = std::make_unique<Uploader>(
       service->config_,
       Uploader::Dependencies{*service->database_, *service->storage_, deps.files, deps.clock,
-                             service->pause_, deps.origins, deps.scratch_path, deps.free_bytes_min,
-                             deps.forks_path, deps.archive, deps.is_superseded});
+                             service->pause_, deps.origins, deps.scratch_path, deps.forks_path,
+                             deps.archive, deps.is_superseded});
   service->verifier_ = std::make_unique<Verifier>(
-      service->config_,
-      Verifier::Dependencies{*service->database_,
-                             *service->storage_,
-                             {deps.files, deps.clock, service->pause_, deps.free_bytes_min},
-                             deps.scratch_path,
-                             deps.archive});
+      service->config_, Verifier::Dependencies{*service->database_,
+                                               *service->storage_,
+                                               {deps.files, deps.clock, service->pause_},
+                                               deps.scratch_path,
+                                               deps.archive});
   service->thread_ = Thread("backup", [&self = *service] { self.run(); });
   return service;
 }
@@ -83,8 +82,7 @@ std::unique_ptr<Storage> BackupService::open_storage() {
   Status usable;
   if (const auto* place = std::get_if<DirectoryConfig>(&config_.place)) {
     auto directory = std::make_unique<DirectoryStorage>(
-        *place, DirectoryStorage::Dependencies{deps_.files, deps_.clock, pause_, deps_.owner,
-                                               deps_.free_bytes_min});
+        *place, DirectoryStorage::Dependencies{deps_.files, deps_.clock, pause_, deps_.owner});
     usable = directory->prepare();
     storage = std::move(directory);
   } else {

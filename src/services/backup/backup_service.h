@@ -46,7 +46,6 @@ class BackupService {
     Environment environment;
     std::vector<Version> origins;  // as in Claim
     std::function<std::string()> scratch_path;
-    std::uint64_t free_bytes_min = 0;     // as in Uploader
     std::string owner;                    // as in DirectoryStorage
     std::string forks_path = {};          // as in Uploader
     Archive* archive = nullptr;           // as in Uploader

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/age/signature.h"
+#include "common/base/disk_space.h"
 #include "common/base/file_system.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
@@ -204,9 +205,7 @@ Status DirectoryStorage::put_object(const std::string& name, BytesView content) 
 }
 
 Status DirectoryStorage::check_space(std::uint64_t bytes) {
-  const Result<std::uint64_t> free = deps_.files.free_bytes(config_.dir);
-  if (!free.ok()) return free.error();
-  if (*free >= bytes + deps_.free_bytes_min) return {};
+  if (DiskSpace(deps_.files, config_.dir).fits(DiskSpace::Use::kCopy, bytes)) return {};
   return {Code::kDiskFull,
           fmt::format("there is no free space for {} in {}", format_bytes(bytes), config_.dir)};
 }

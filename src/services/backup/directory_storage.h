@@ -31,7 +31,6 @@ class DirectoryStorage final : public Storage {
     Sleeper& sleeper;
     // Distinguishes the nodes that share the directory; a part of a file's name.
     std::string owner;
-    std::uint64_t free_bytes_min = 0;  // stay free on the disk
   };
   DirectoryStorage(DirectoryConfig config, Dependencies dependencies);
 

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "common/base/result.h"
+#include "common/base/disk_space.h"
 
 namespace rqlite::backup {
 namespace {
@@ -22,9 +22,7 @@ Status ScratchWriter::write_if_large() { return waiting.size() < kWriteBytes ? S
 Status ScratchWriter::write() {
   if (to_.size() >= next_look_) {
     next_look_ = to_.size() + kLookBytes;
-    const Result<std::uint64_t> free = scratch_.files.free_bytes(folder_);
-    if (!free.ok()) return free.error();
-    if (*free < scratch_.free_bytes_min + kLookBytes) {
+    if (!DiskSpace(scratch_.files, folder_).fits(DiskSpace::Use::kCopy, kLookBytes)) {
       return {Code::kDiskFull, "there is no disk space for a copy of the database"};
     }
   }

@@ -17,7 +17,6 @@ struct Scratch {
   FileSystem& files;
   const Clock& clock;
   Sleeper& sleeper;
-  std::uint64_t free_bytes_min = 0;  // stay free on their disk
 };
 
 // Writes a temporary file, and leaves room on its disk for the database and its log.

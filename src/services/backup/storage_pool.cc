@@ -9,11 +9,11 @@ namespace rqlite::backup {
 
 StoragePool::StoragePool(const Place& place, std::size_t size, const Dependencies& dependencies)
     : pause_(dependencies.clock) {
-  const auto& [files, clock, environment, owner, free_bytes_min] = dependencies;
+  const auto& [files, clock, environment, owner] = dependencies;
   while (storages_.size() < size) {
     if (const auto* directory = std::get_if<DirectoryConfig>(&place)) {
       storages_.push_back(std::make_unique<DirectoryStorage>(
-          *directory, DirectoryStorage::Dependencies{files, clock, pause_, owner, free_bytes_min}));
+          *directory, DirectoryStorage::Dependencies{files, clock, pause_, owner}));
     } else {
       const Network network = connections_.emplace_back(ca_file_of(place)).network();
       storages_.push_back(open_object_storage(place, {files, clock, environment, network, pause_}));

@@ -24,8 +24,7 @@ class StoragePool {
     FileSystem& files;  // these must outlive *this
     const Clock& clock;
     Environment environment;
-    std::string owner = {};  // these two as in DirectoryStorage
-    std::uint64_t free_bytes_min = 0;
+    std::string owner = {};  // as in DirectoryStorage
   };
   // Precondition: `size` is positive.
   StoragePool(const Place& place, std::size_t size, const Dependencies& dependencies);

@@ -259,7 +259,7 @@ Result<Uploader::Copy> Uploader::copy_once() {
 }
 
 Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& plain) {
-  ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper, deps_.free_bytes_min}, to, folder);
+  ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper}, to, folder);
   Packer packer(config_.compress, writer.waiting);
   RETURN_IF_ERROR(packer.begin(config_.encryption.recipients));
   const auto take = [&](BytesView piece) {

@@ -88,7 +88,6 @@ class Uploader {
     Sleeper& sleeper;
     std::vector<Version> origins;               // as in Claim
     std::function<std::string()> scratch_path;  // a new one each time
-    std::uint64_t free_bytes_min = 0;           // stay free on the disk of these files
     std::string forks_path = {};                // keeps Claim::forks over a restart
     Archive* archive = nullptr;                 // null: the key "history" is not set
     // Whether another cluster has taken over the storage, with the key "handover".

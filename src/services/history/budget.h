@@ -10,11 +10,12 @@ namespace rqlite::history {
 
 // How much disk space history may take.
 struct Space {
-  static constexpr std::uint64_t kReserveBytes = 64 << 20;
+  // What a past state leaves at least for the history of new writes.
+  static constexpr std::uint64_t kBytesForWrites = 64 << 20;
 
   std::uint64_t bytes_max = 0;       // the operator's limit; 0: there is none
   std::uint64_t database_bytes = 0;  // the largest size that history has seen
-  std::uint64_t free_bytes = 0;      // if there were no history
+  std::uint64_t usable_bytes = 0;    // what the disk has for history, with its present files
   std::uint64_t largest_bytes = 0;   // of one interval
   std::uint64_t undo_bytes = 0;      // that recent undos may have taken
 
@@ -23,7 +24,7 @@ struct Space {
     constexpr std::uint64_t kUsualBytesMin = 1 << 30;
     const std::uint64_t wanted =
         bytes_max != 0 ? bytes_max : std::max(kUsualBytesMin, 2 * database_bytes);
-    return std::min(wanted, usable_bytes() / 4);
+    return std::min(wanted, usable_bytes / 4);
   }
 
   // The largest interval comes on top, because a large write is the likeliest mistake, and would
@@ -32,11 +33,7 @@ struct Space {
   [[nodiscard]] constexpr std::uint64_t budget() const {
     const std::uint64_t for_writes =
         std::min(usual_budget() + largest_bytes, bytes_max != 0 ? bytes_max : UINT64_MAX);
-    return std::min(for_writes + undo_bytes, usable_bytes());
-  }
-
-  [[nodiscard]] constexpr std::uint64_t usable_bytes() const {
-    return free_bytes - std::min(free_bytes, kReserveBytes);
+    return std::min(for_writes + undo_bytes, usable_bytes);
   }
 };
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "services/history/budget.h"
 #include "services/history/rewind.h"
 
@@ -45,16 +46,10 @@ Result<std::unique_ptr<PastState>> PastState::open(Source& source, Point point, 
 }
 
 Status PastState::claim_space(std::uint64_t more_bytes) {
-  const Result<std::uint64_t> free = files_.free_bytes(parent_directory(path_));
-  if (!free.ok()) return free.error();
-  // The second reserve is for the writes that run meanwhile.
-  const std::uint64_t beside =
-      Space::kReserveBytes + std::max(Space::kReserveBytes, source_.owed_bytes());
-  if (const std::uint64_t needed = more_bytes + beside; *free < needed) {
-    return {Code::kDiskFull,
-            fmt::format("a past state needs {} of free disk space, and there are {}",
-                        format_bytes(needed), format_bytes(*free))};
-  }
+  // For the writes that run meanwhile.
+  const std::uint64_t beside = std::max(Space::kBytesForWrites, source_.owed_bytes());
+  RETURN_IF_ERROR(DiskSpace(files_, parent_directory(path_))
+                      .may_take(DiskSpace::Use::kHistory, more_bytes + beside, "a past state"));
   std::uint64_t bytes = more_bytes;
   for (const char* suffix : {"", "-wal"}) {
     if (const Result<FileStamp> stamp = files_.stamp(path_ + suffix); stamp.ok())

@@ -6,6 +6,7 @@
 #include <new>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/transient_files.h"
 #include "services/history/folder.h"
@@ -310,13 +311,8 @@ void Recorder::set_idle_copies_deleter(std::function<void()> deleter) {
 }
 
 Status Recorder::allow_undo(std::uint64_t bytes) {
-  const std::uint64_t needed = bytes + owed_bytes() + Space::kReserveBytes;
-  // Some file systems do not report their free space.
-  if (const auto free = files_.free_bytes(paths_.directory); free.ok() && *free < needed) {
-    return {Code::kDiskFull, fmt::format("the undo needs {} of free disk space, and there are {}",
-                                         format_bytes(needed), format_bytes(*free))};
-  }
-  return {};
+  return DiskSpace(files_, paths_.directory)
+      .may_take(DiskSpace::Use::kHistory, bytes + owed_bytes(), "the undo");
 }
 
 void Recorder::note_undo_claim(const execution::GroupApply::Work& entry) {
@@ -338,8 +334,7 @@ std::uint64_t Recorder::owed_bytes() {
 
 void Recorder::make_room_for_pages() {
   if (idle_copy_bytes_ == 0) return;
-  const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
-  if (!free.ok() || *free >= owed_bytes() + Space::kReserveBytes) return;
+  if (DiskSpace(files_, paths_.directory).fits(DiskSpace::Use::kHistory, owed_bytes())) return;
   waiting_for_space_++;
   MutexLock freeing(freeing_mutex_);
   waiting_for_space_--;
@@ -521,7 +516,7 @@ Status Recorder::save_pages(const sqlite::WalPages& pages) {
   if (unsaved.empty()) return {};
   RETURN_IF_ERROR(trim(unsaved.size() * main_.page_bytes));
   // The budget has counted deleted files as free.
-  if (space_.budget() + folder_->deleted_bytes() > space_.usable_bytes()) folder_->free_deleted();
+  if (space_.budget() + folder_->deleted_bytes() > space_.usable_bytes) folder_->free_deleted();
   for (std::span<const std::uint32_t> left = unsaved; !left.empty();) {
     const std::size_t count = std::min(left.size(), kPagesBlockBytes / main_.page_bytes);
     RETURN_IF_ERROR(folder_->save(left.first(count), *main_.file));
@@ -608,13 +603,16 @@ Status Recorder::shrink(std::string_view why) {
 void Recorder::update_budget(std::uint64_t more_bytes) {
   // Counted twice, because such a file may grow or go while the disk is measured.
   const std::uint64_t transient_before = transient_bytes();
-  const Result<std::uint64_t> free = files_.free_bytes(paths_.directory);
+  const DiskSpace disk(files_, paths_.directory);
+  const std::uint64_t free = disk.free_bytes();
   const Result<std::uint64_t> main_bytes = main_.file->size();
-  if (!free.ok() || !main_bytes.ok()) return;  // the last budget stays
+  if (!main_bytes.ok()) return;  // the last budget stays
   const std::uint64_t own = folder_->bytes() + folder_->deleted_bytes() +
                             static_cast<std::uint64_t>(copy_bytes_) +
                             std::max(transient_before, transient_bytes());
-  Space space{options_.bytes_max, *main_bytes, std::min(*free, UINT64_MAX - own) + own};
+  const std::uint64_t all = std::min(free, UINT64_MAX - own) + own;
+  Space space{options_.bytes_max, *main_bytes,
+              all - std::min(all, disk.margin_of(DiskSpace::Use::kHistory))};
   for (const Interval& each : folder_->intervals()) {
     space.database_bytes =
         std::max({space.database_bytes, each.base.file_bytes, each.old_main_bytes});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/base/disk_space.h"
 #include "common/base/transient_files.h"
 
 namespace rqlite::history {
@@ -83,7 +84,7 @@ Status Service::submit(std::string description, std::string user,
     // A replay must not take the space of the history that it reads. It fails with its own error
     // before a sweep would cancel it.
     const TransientWork transient(
-        [this] { return std::max(recorder_.owed_bytes(), StateCache::kFreeBytesMin); });
+        [this] { return std::max(recorder_.owed_bytes(), Space::kBytesForWrites); });
     Context context(*this, id, progress, /*may_open=*/lane == Jobs::Lane::kStates);
     job(context);
   };
@@ -96,10 +97,8 @@ void Service::sweep(UniqueFunction<void()> then) {
   // Not on the thread `history`: deleting a large file takes seconds.
   sweeper_.post([this, then = std::move(then)] {
     jobs_.cancel_before_erasure(recorder_.report().erased_index);
-    if (!states_.empty()) {
-      const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
-      states_.sweep(free.ok() ? *free : UINT64_MAX);  // some file systems do not report it
-    }
+    if (!states_.empty())
+      states_.sweep(DiskSpace(files_, options_.directory).fits(DiskSpace::Use::kHistory));
     then();
   });
 }

@@ -133,7 +133,7 @@ void StateCache::discard(const User& user) {
   release(user);
 }
 
-void StateCache::sweep(std::uint64_t free_bytes) {
+void StateCache::sweep(bool has_free_space) {
   std::vector<User> cancelled;
   {
     MutexLock lock(mutex_);
@@ -143,7 +143,7 @@ void StateCache::sweep(std::uint64_t free_bytes) {
     for (Copy& copy : copies_) {
       const bool is_gone = history.intervals == 0 || copy.point.index <= history.oldest_index;
       const bool is_idle = copy.users.empty() && clock_.now() - copy.released >= kIdleMax;
-      const bool is_urgent = copy.revision != history.revision || free_bytes < kFreeBytesMin ||
+      const bool is_urgent = copy.revision != history.revision || !has_free_space ||
                              (is_gone && copy.base_unix_milliseconds < retained_from);
       if (is_gone || is_idle || is_urgent) copy.is_kept = false;
       if (is_urgent) cancelled.insert(cancelled.end(), copy.users.begin(), copy.users.end());

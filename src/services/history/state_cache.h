@@ -28,8 +28,6 @@ class StateCache {
   // How long a job waits for the readers of the newest copy, before it makes another one.
   static constexpr Nanos kReadersWaitMax = std::chrono::seconds(2);
   static constexpr std::size_t kCopiesMax = 3;
-  // With less free disk space, all copies are deleted, so that writes go on.
-  static constexpr std::uint64_t kFreeBytesMin = 64 << 20;
 
   struct Options {
     sqlite::ConnectionSettings connection = {};
@@ -52,7 +50,7 @@ class StateCache {
   // Deletes the copies that are idle or no longer in history. Also cancels their users, after a new
   // Report::revision, once the retention has passed, and on a nearly full disk. If only the budget
   // has dropped a state, its users finish: they have its last copy. Blocks.
-  void sweep(std::uint64_t free_bytes) EXCLUDES(mutex_);
+  void sweep(bool has_free_space) EXCLUDES(mutex_);
   [[nodiscard]] bool empty() EXCLUDES(mutex_);
   // Whether the disk has a copy from before that Report::revision.
   [[nodiscard]] bool has_copy_before(std::uint64_t revision) EXCLUDES(mutex_);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "services/queue/due.h"
 
@@ -12,8 +13,6 @@ namespace {
 
 // With two segments, one can be released while the other is filled.
 constexpr std::size_t kSegmentsMin = 2;
-// With segments of the usual size, this is more than the store's least reserve.
-constexpr std::uint64_t kFreeSegmentsBesideOld = 6;
 constexpr std::size_t kSparesMax = 2;
 constexpr std::chrono::seconds kPrepareAgain{1};
 // A sync comes early by at most this fraction of its delay.
@@ -59,8 +58,7 @@ std::uint64_t Spool::reserved_bytes() const {
 }
 
 bool Spool::leaves_free_space(std::uint64_t bytes) const {
-  const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
-  return free.ok() && *free >= bytes + options_.free_bytes_min;
+  return DiskSpace(files_, options_.directory).fits(DiskSpace::Use::kBacklog, bytes);
 }
 
 bool Spool::has_space(std::size_t payload_bytes, bool may_bypass) {
@@ -279,10 +277,11 @@ void Spool::prepare_spares(TimePoint now) {
       is_within_limit = reserved_bytes() + options_.segment_bytes <= options_.bytes_max;
       has_old_segments = old_bytes_ > 0;
     }
-    if (is_essential && has_old_segments) {
-      // Otherwise each start on a full disk would take more of the space that a DELETE needs.
-      const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
-      if (free.ok() && *free < kFreeSegmentsBesideOld * options_.segment_bytes) break;
+    // Otherwise each start on a full disk would take more of the space that a DELETE needs.
+    if (is_essential && has_old_segments &&
+        !DiskSpace(files_, options_.directory)
+             .fits(DiskSpace::Use::kRows, kSegmentsMin * options_.segment_bytes)) {
+      break;
     }
     if (!is_within_limit || (!is_essential && !leaves_free_space(options_.segment_bytes))) break;
     const std::string path = segment_path(options_.directory, next_segment_id_);

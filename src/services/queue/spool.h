@@ -35,8 +35,6 @@ class Spool {
     std::string directory;
     std::uint64_t bytes_max = 1 << 30;  // of all segments, with those of earlier streams
     std::uint64_t segment_bytes = 4 << 20;
-    // The spool grows beyond two segments only if this much stays free, for the log.
-    std::uint64_t free_bytes_min = 256 << 20;
     Nanos sync_after{std::chrono::milliseconds(100)};
   };
 

@@ -79,7 +79,6 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
       context_.environment,
       backup::read_versions(context_.files, store.paths().backup_origins()),
       [&store] { return store.directory().scratch_path(); },
-      snapshot::kFreeBesideCopies,
       peer::to_text(store.member().raft_id()),
       store.paths().backup_forks(),
       archive_.get(),
@@ -99,13 +98,13 @@ void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& r
   archive_pause_ = std::make_shared<Pause>(clock_);
   archived_ = std::make_unique<StoreCopy>(store, archive_pause_);
   archive_ = std::make_unique<archive::ArchiveService>(
-      *config_, archive::ArchiveService::Dependencies{
-                    *archived_,
-                    recorder,
-                    [&recorder] { return recorder.report().apply_time; },
-                    {store.database().connection_settings(), recorder.engine()},
-                    {context_.files, clock_, context_.environment,
-                     peer::to_text(store.member().raft_id()), snapshot::kFreeBesideCopies}});
+      *config_,
+      archive::ArchiveService::Dependencies{
+          *archived_,
+          recorder,
+          [&recorder] { return recorder.report().apply_time; },
+          {store.database().connection_settings(), recorder.engine()},
+          {context_.files, clock_, context_.environment, peer::to_text(store.member().raft_id())}});
 }
 
 FinalUpload* AutomaticBackups::begin_stop() {

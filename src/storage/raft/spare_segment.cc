@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
 
@@ -25,8 +26,8 @@ void SpareSegment::prepare(std::uint64_t sequence, std::uint64_t bytes) {
 
 // The log must leave the last free space to the WAL, or no DELETE could run.
 std::uint64_t SpareSegment::affordable_bytes() const {
-  const Result<std::uint64_t> free = files_.free_bytes(options_.directory);
-  return free.ok() ? std::max(std::bit_floor(*free / 8), options_.bytes_min) : UINT64_MAX;
+  const std::uint64_t free = DiskSpace(files_, options_.directory).available(DiskSpace::Use::kLog);
+  return std::max(std::bit_floor(free / 8), options_.bytes_min);
 }
 
 void SpareSegment::make(std::uint64_t sequence, std::uint64_t bytes) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
 #include "storage/replica/recovery/last_write_before.h"
@@ -26,8 +27,6 @@ constexpr nanoseconds kUpdateDelay = std::chrono::milliseconds(1);
 constexpr auto kHandoverPause = std::chrono::seconds(10);
 // The default timeout of clients.
 constexpr auto kCommitPatience = std::chrono::seconds(30);
-// Disk space that the log leaves free when it grows for a member that catches up.
-constexpr std::uint64_t kFreeBesideLog = std::uint64_t{1} << 30;
 
 }  // namespace
 
@@ -101,11 +100,10 @@ void Consensus::propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes con
 void Consensus::snapshot_taken(const snapshot::SnapshotRecord& record, std::uint64_t trailing) {
   raft::Driver::Retention retention = options_.retention;
   retention.entries = trailing;
-  const Result<std::uint64_t> free = files_.free_bytes(options_.log_directory);
+  const DiskSpace disk(files_, options_.log_directory);
   // So the log never takes more than half of the space that the other files leave.
-  if (free.ok()) retention.bytes = std::min(retention.bytes, *free);
-  retention.catch_up_bytes = retention.bytes;
-  if (free.ok() && *free > kFreeBesideLog) retention.catch_up_bytes += *free - kFreeBesideLog;
+  retention.bytes = std::min(retention.bytes, disk.available(DiskSpace::Use::kLog));
+  retention.catch_up_bytes = retention.bytes + disk.available(DiskSpace::Use::kCatchUp);
   thread_->call([record, retention](raft::Driver& driver) {
     driver.snapshot_taken(
         {record.index, record.term, record.conf_state, encode_snapshot_record(record)},

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "storage/snapshot/frozen_main.h"
 #include "storage/snapshot/recovery.h"
@@ -87,7 +88,8 @@ bool Checkpointer::wal_has_news() const {
 }
 
 std::uint64_t Checkpointer::free_bytes() const {
-  return deps_.free_bytes ? deps_.free_bytes() : free_bytes_for(deps_.files, paths_);
+  return deps_.free_bytes ? deps_.free_bytes()
+                          : DiskSpace(deps_.files, paths_.directory).free_bytes();
 }
 
 std::uint64_t Checkpointer::main_growth_bytes() const {

@@ -25,11 +25,6 @@ bool DatabaseFiles::has(const std::string& name) {
   });
 }
 
-std::uint64_t free_bytes_for(FileSystem& files, const DatabaseFiles& paths) {
-  const Result<std::uint64_t> free = files.free_bytes(paths.directory);
-  return free.ok() ? *free : 0;
-}
-
 Result<DirectoryLock> DirectoryLock::take(const std::string& path) {
   const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (fd < 0) return status_from_errno("open " + path, errno);

@@ -68,9 +68,6 @@ struct DatabaseFiles {
   static bool has(const std::string& name);
 };
 
-// The free space on the disk of a data directory; 0 if it is unknown.
-std::uint64_t free_bytes_for(FileSystem& files, const DatabaseFiles& paths);
-
 // Keeps a second process from using a data directory. The operating system releases the lock when
 // the process ends, however it ends.
 class DirectoryLock {

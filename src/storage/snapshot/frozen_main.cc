@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 
 namespace rqlite::snapshot {
@@ -123,8 +124,7 @@ void MainFileReaders::end_copies_if_full() {
     return !bytes || bytes->has_no_copy();
   });
   if (copies_.empty()) return;
-  const Result<std::uint64_t> free = deps_.files.free_bytes(deps_.scratch);
-  if (!free.ok() || *free >= kFreeBesideCopies / 2) return;
+  if (DiskSpace(deps_.files, deps_.scratch).fits(DiskSpace::Use::kRunningCopy)) return;
   log("snapshot", "canceled {} backups: their copies of the database have nearly filled the disk",
       copies_.size());
   for (const auto& each : std::exchange(copies_, {})) {

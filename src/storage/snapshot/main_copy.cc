@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/file_system.h"
 
 namespace rqlite::snapshot {
@@ -38,9 +39,8 @@ Status copy_main_into(FileSystem& files, const std::string& path, File& copy, Fi
   if (shares && growth_bytes == 0) return {};
   const Result<std::uint64_t> size = main.size();
   if (!size.ok()) return size.error();
-  const Result<std::uint64_t> free = files.free_bytes(parent_directory(path));
-  if (!free.ok()) return free.error();
-  if (*free < (shares ? 0 : *size) + growth_bytes + kFreeBesideCopies) {
+  if (!DiskSpace(files, parent_directory(path))
+           .fits(DiskSpace::Use::kCopy, (shares ? 0 : *size) + growth_bytes)) {
     return {Code::kDiskFull, "there is no disk space for a copy of the database"};
   }
   if (shares) return {};

@@ -12,9 +12,6 @@
 
 namespace rqlite::snapshot {
 
-// Free disk space that copies of the main file must leave.
-inline constexpr std::uint64_t kFreeBesideCopies = std::uint64_t{256} << 20;
-
 // Copies `main`, which must not change meanwhile, into an unnamed file that disappears when it is
 // closed. The copy is created at `path`. Where the file system allows, the two share their blocks,
 // which takes neither time nor space. Otherwise the copy is written and synced piece by piece, so

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "storage/raft/log_recovery.h"
 #include "storage/snapshot/direct_access.h"
@@ -127,7 +128,7 @@ Status finish_snapshot(FileSystem& files, const DatabaseFiles& paths, SlotFile& 
   if (!wal.ok()) return wal.error();
   WalDrain drain(**main, **wal, slot, record);
   if (!is_draining) RETURN_IF_ERROR(drain.take_back_copies());
-  return drain.run([&] { return free_bytes_for(files, paths); });
+  return drain.run([&] { return DiskSpace(files, paths.directory).free_bytes(); });
 }
 
 }  // namespace

@@ -30,13 +30,13 @@ class DirectoryStorageTest : public ::testing::Test {
   SimFileSystem files_;
   FakeClock clock_;
   FakeSleeper sleeper_{clock_};
-  DirectoryStorage storage_{{"/srv/backups", "db"}, {files_, clock_, sleeper_, "n1", 0}};
+  DirectoryStorage storage_{{"/srv/backups", "db"}, {files_, clock_, sleeper_, "n1"}};
 };
 
 TEST_F(DirectoryStorageTest, CreatesItsDirectoryButNotThatOfAMissingDisk) {
   EXPECT_TRUE(storage_.prepare().ok());
   EXPECT_THAT(*storage_.list(), ElementsAre());
-  DirectoryStorage unmounted({"/mnt/disk/backups", "db"}, {files_, clock_, sleeper_, "n1", 0});
+  DirectoryStorage unmounted({"/mnt/disk/backups", "db"}, {files_, clock_, sleeper_, "n1"});
   EXPECT_EQ(unmounted.prepare().text(), "the directory /mnt/disk is missing: is its disk mounted?");
   EXPECT_EQ(
       unmounted.put("db", **files_.open("/x", FileSystem::Open::kCreateOrTruncate), {}, {}).text(),

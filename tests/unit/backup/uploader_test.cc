@@ -35,7 +35,7 @@ class UploaderTest : public ::testing::Test {
     uploader_ = std::make_unique<Uploader>(
         std::move(config),
         Uploader::Dependencies{database_, storage_, files_, clock_, sleeper_, origins_,
-                               [] { return "/scratch/1"; }, 0, "/scratch/forks", nullptr,
+                               [] { return "/scratch/1"; }, "/scratch/forks", nullptr,
                                [this] { return is_superseded_; }});
   }
   // Changes the data, and checks a minute later.

@@ -41,7 +41,7 @@ class VerifierTest : public ::testing::Test {
   FakeStorage storage_;
   Verifier verifier_{
       {.place = DirectoryConfig{"/srv", "db"}, .interval = 1min},
-      {database_, storage_, {files_, clock_, sleeper_, 0}, [] { return "/scratch/1"; }}};
+      {database_, storage_, {files_, clock_, sleeper_}, [] { return "/scratch/1"; }}};
 };
 
 TEST_F(VerifierTest, RestoresTheLastBackupOnceADay) {

@@ -4,6 +4,7 @@
 
 #include <cerrno>
 
+#include "common/base/disk_space.h"
 #include "fakes/seeds.h"
 #include "history/recorded_node.h"
 #include "services/history/stopped_node.h"
@@ -118,7 +119,7 @@ TEST_F(RecorderTest, DropsTheOldestIntervalsToStayInItsBudget) {
 
 TEST_F(RecorderTest, LargeWriteKeepsItsPastWhileTheDiskHasSpace) {
   const std::uint64_t at = write(kRewrite);
-  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 200'000);
+  files.set_capacity(files.used_bytes() + DiskSpace::margin(DiskSpace::Use::kHistory) + 200'000);
   snapshot();
   write("DELETE FROM t WHERE id = 1");
   restart();
@@ -145,10 +146,10 @@ TEST_F(RecorderTest, WritesOfAnUndoPushNothingOutForADay) {
 
 TEST_F(RecorderTest, UndoGetsNeitherTheSpaceOfHistoryNorThatOfTheNextSnapshot) {
   write(kRewrite);
-  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 100'000);
+  files.set_capacity(files.used_bytes() + DiskSpace::margin(DiskSpace::Use::kHistory) + 100'000);
   EXPECT_EQ(recorder->allow_undo(1).code(), Code::kDiskFull);
   snapshot();
-  files.set_capacity(files.used_bytes() + Space::kReserveBytes + 100'000);
+  files.set_capacity(files.used_bytes() + DiskSpace::margin(DiskSpace::Use::kHistory) + 100'000);
   EXPECT_EQ(recorder->allow_undo(110'000).code(), Code::kDiskFull);
   EXPECT_TRUE(recorder->allow_undo(90'000).ok());
 }

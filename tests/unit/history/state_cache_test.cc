@@ -45,7 +45,7 @@ class StateCacheTest : public RecordedNodeTest {
   void sweep_after(Nanos time) {
     clock.advance(time);
     recorder->work();
-    cache_->sweep(UINT64_MAX);
+    cache_->sweep(/*has_free_space=*/true);
   }
 
   SkippingClock skipping_{clock};

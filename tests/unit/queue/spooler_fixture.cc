@@ -72,9 +72,7 @@ void ModelCluster::rejoin() {
 
 SpooledQueue::SpooledQueue(std::uint64_t seed)
     : random(seed),
-      options{.spool = {.directory = "/data/queue",
-                        .segment_bytes = kRecordsOffset + 280,
-                        .free_bytes_min = 50'000},
+      options{.spool = {.directory = "/data/queue", .segment_bytes = kRecordsOffset + 280},
               .replay = {.batch_requests = 4},
               .on_failure = [this](const Status& why) { failure = why; }} {
   EXPECT_TRUE(files.make_directories("/data").ok());

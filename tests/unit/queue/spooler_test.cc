@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <map>
 
+#include "common/base/disk_space.h"
 #include "queue/spooler_fixture.h"
 
 namespace rqlite::queue {
@@ -196,7 +197,7 @@ TEST_F(SpoolerTest, BacklogGrowsWithoutALeaderUpToTheLimit) {
 }
 
 TEST_F(SpoolerTest, BacklogLeavesFreeSpaceForTheLog) {
-  files.set_capacity(files.used_bytes() + options.spool.free_bytes_min);
+  files.set_capacity(files.used_bytes() + DiskSpace::margin(DiskSpace::Use::kBacklog));
   EXPECT_EQ(push_without_leader(100).size(), 10u);
   files.set_capacity(files.used_bytes());
   for (int i = 0; i < 10; i++) {

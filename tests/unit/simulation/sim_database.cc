@@ -7,6 +7,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "simulation/sqlite_memory.h"
 #include "storage/command/command.h"
 #include "storage/snapshot/recovery.h"
@@ -181,7 +182,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.drain_free_bytes_min = kPageBytes;
   options.drain_waits_for_reads = {};
   const auto free_bytes = [this, free_bytes_max] {
-    return std::min(free_bytes_max, free_bytes_for(files_, paths_));
+    return std::min(free_bytes_max, DiskSpace(files_, paths_.directory).free_bytes());
   };
   auto snapshotter = snapshot::Snapshotter::open(
       {files_, helper_, copier_, *writer_, *slot_, outcomes_, *journal_, world_.clock,

@@ -160,8 +160,7 @@ Status SimNode::open_api() {
   const queue::Spooler::Options options{
       .spool = {.directory = kPaths.queue(),
                 .bytes_max = (16 + random.below(100)) << 10,
-                .segment_bytes = queue::kRecordsOffset + 150 + random.below(2000),
-                .free_bytes_min = 20 << 10},
+                .segment_bytes = queue::kRecordsOffset + 150 + random.below(2000)},
       .replay = {.batch_requests = 5 + random.below(30)},
       .on_failure = [this](const Status& why) { spool_failure_ = why; }};
   Result<std::unique_ptr<queue::Spooler>> spooler =

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/file_size_limit.h"
 #include "storage/replica/apply/machine.h"
 #include "storage/sqlite/budget.h"
@@ -14,11 +15,12 @@ ResourceGauge::ResourceGauge(FileSystem& files, const snapshot::DatabaseFiles& p
                              Nanos write_timeout, std::function<std::uint64_t()> memory_bytes)
     : files_(files),
       paths_(paths),
+      disk_(files, paths.directory),
       write_timeout_(write_timeout),
       memory_bytes_(std::move(memory_bytes)) {
-  if (const Result<std::uint64_t> free = files_.free_bytes(paths_.directory); free.ok()) {
-    file_bytes_max_ = file_size_limit(paths_.scratch(), *free);
-  }
+  if (const Result<FileStamp> stamp = files_.stamp(paths_.directory); stamp.ok())
+    device_ = stamp->device;
+  file_bytes_max_ = file_size_limit(paths_.scratch(), disk_.free_bytes());
 }
 
 Resources ResourceGauge::measure(Machine& machine) const {
@@ -38,7 +40,8 @@ Resources ResourceGauge::measure(Machine& machine) const {
   now.wal_bytes = std::min(wal_bytes, applied.wal_bytes);
   now.later_wal_bytes = wal_bytes - now.wal_bytes;
   now.unsaved_bytes = applied.database_bytes - std::min(applied.database_bytes, main_bytes);
-  if (const auto free = files_.free_bytes(paths_.directory); free.ok()) now.free_bytes = *free;
+  now.free_bytes = disk_.free_bytes();
+  DiskSpace::set_database(device_, now.database_bytes);
   if (file_bytes_max_ != UINT64_MAX) {
     now.free_bytes =
         std::min(now.free_bytes, file_bytes_max_ - std::min(file_bytes_max_, now.database_bytes));

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "common/base/clock.h"
+#include "common/base/disk_space.h"
 #include "common/base/file_system.h"
 #include "storage/replica/propose/resources.h"
 #include "storage/snapshot/database_files.h"
@@ -26,8 +27,10 @@ class ResourceGauge {
  private:
   FileSystem& files_;
   const snapshot::DatabaseFiles& paths_;
+  const DiskSpace disk_;
   const Nanos write_timeout_;
   const std::function<std::uint64_t()> memory_bytes_;
+  std::uint64_t device_ = 0;
   std::uint64_t file_bytes_max_ = UINT64_MAX;
 };
 

@@ -21,11 +21,6 @@ constexpr std::uint64_t kMemoryPerRequestByte = 3;
 // the WAL, and to a journal), and also copy all rows (which count twice), with one to spare.
 constexpr std::uint64_t kAmpleCopies = 6;
 
-// A DELETE changes about one page of each index for each row, so this is enough for thousands.
-constexpr std::uint64_t kReserveBytesMin = 16 << 20;
-constexpr std::uint64_t kReserveBytesMax = 1 << 30;
-constexpr std::uint64_t kDatabaseBytesPerReserveByte = 64;
-
 }  // namespace
 
 std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
@@ -75,13 +70,8 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
 
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The batch takes space in the log, and has a budget in any case.
-  return free_bytes < kAmpleCopies * database_bytes + kReserveBytesMin +
+  return free_bytes < kAmpleCopies * database_bytes + DiskSpace::kReserveBytesMin +
                           (1 + kDiskBytesPerRequestByte) * batch_bytes;
-}
-
-std::uint64_t Resources::reserve_bytes() const {
-  return std::clamp(database_bytes / kDatabaseBytesPerReserveByte, kReserveBytesMin,
-                    kReserveBytesMax);
 }
 
 std::uint64_t Resources::usable_bytes() const {
@@ -91,8 +81,7 @@ std::uint64_t Resources::usable_bytes() const {
 
 std::uint64_t Resources::bytes_for_rows() const {
   // The log can use neither free pages nor the WAL's file.
-  constexpr std::uint64_t kBytesForLog = 2 << 20;
-  if (free_bytes < kBytesForLog) return 0;
+  if (free_bytes < DiskSpace::margin(DiskSpace::Use::kDelete)) return 0;
   const std::uint64_t bytes = usable_bytes() + free_page_bytes;
   return bytes - std::min(bytes, reserve_bytes());
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "common/base/clock.h"
+#include "common/base/disk_space.h"
 #include "storage/sqlite/budget.h"
 
 namespace rqlite::replica {
@@ -42,9 +43,11 @@ struct Resources {
   // to a batch that may have written more.
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
 
-  // The reserve is the disk space that new rows leave for the log and the WAL of a DELETE. Free
-  // pages count as space for rows, so the node continues after a DELETE although no file shrinks.
-  [[nodiscard]] std::uint64_t reserve_bytes() const;
+  [[nodiscard]] std::uint64_t reserve_bytes() const {
+    return DiskSpace::reserve_for(database_bytes);
+  }
+  // Whether only the reserve is left. Free pages count as space for rows, so the node continues
+  // after a DELETE although no file shrinks.
   [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
   // The most of a queue's batch that one entry may have. Members let each request store what it
   // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
