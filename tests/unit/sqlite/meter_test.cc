@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "sqlite/connection_fixture.h"
@@ -61,6 +62,20 @@ TEST_F(MeterTest, StrictFirstAttemptEndsAtWorkThatTakesFewInstructions) {
   EXPECT_EQ(apply("SELECT sum(name) FROM files"), apply("SELECT 210"));
   EXPECT_LT(meter.steps_used(), 5000U);
   EXPECT_GT(meter.steps_as_first_attempt(), 50'000U);
+}
+
+TEST_F(MeterTest, InterruptEndsTheOneInstructionThatDeletesAllRows) {
+  ASSERT_EQ(apply("CREATE TABLE many AS SELECT value FROM generate_series(1, 300000)"), "");
+  Meter& meter = writer().meter();
+  int polls = 0;
+  const std::function<bool()> is_interrupted = [&polls] { return ++polls == 2; };
+  meter.start({});
+  meter.interrupt_while(is_interrupted);
+  meter.set_counting(true);
+  (void)apply("DELETE FROM many");
+  meter.start({});
+  meter.set_counting(false);
+  EXPECT_EQ(apply("SELECT count(*) FROM many"), apply("SELECT 300000"));
 }
 
 }  // namespace

@@ -570,14 +570,25 @@ __attribute__((flatten)) static int charge_row(BtShared *file, int is_table, int
   return add_to_file(file, bytes);
 }
 
+// One instruction may delete a whole table, and reach no check for minutes. Returns false if it must stop.
+static int spend_within_instruction(struct RqliteMeter *meter, int64_t steps) {
+  const int64_t periods = meter->steps_to_check / STEPS_BETWEEN_CHECKS;
+  meter->steps_to_check -= steps;
+  if (meter->steps_to_check / STEPS_BETWEEN_CHECKS < MIN(periods, 0) && meter->is_interrupted != 0 &&
+      meter->is_interrupted(meter->owner)) {
+    stop_meter(meter, kRqliteMeterInterrupted);
+    return 0;
+  }
+  return !ends_first_attempt(meter);
+}
+
 // Called for each cell that is deleted or overwritten.
 static int refund_row(const MemPage *page, int64_t payload_bytes) {
   sqlite3 *db = page->pBt->db;
   // The inner pages of a table have no rows.
   if (!counts(db) || (page->intKey && !page->leaf)) return SQLITE_OK;
   const int64_t bytes = disk_bytes_of_row(page->pBt, page->intKey, payload_bytes);
-  db->meter.steps_to_check -= 1 + bytes / (8 * BYTES_PER_STEP);  // one instruction may delete a whole table
-  if (ends_first_attempt(&db->meter)) return SQLITE_INTERRUPT;
+  if (!spend_within_instruction(&db->meter, 1 + bytes / (8 * BYTES_PER_STEP))) return SQLITE_INTERRUPT;
   if (page->pBt == db->aDb[0].pBt->pBt) db->meter.growth -= bytes;
   const int64_t refunded = take_from_file(page->pBt, bytes);
   if (!is_database(page->pBt)) return SQLITE_OK;
