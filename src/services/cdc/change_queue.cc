@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 
@@ -405,7 +406,18 @@ Result<MissedChanges> ChangeQueue::missed_after(const Position& sent, bool knows
   return missed;
 }
 
+Status ChangeQueue::end_delivered_file() {
+  constexpr std::uint64_t kWorthEndingBytes = 256 << 10;
+  MutexLock lock(mutex_);
+  if (offset_ < kWorthEndingBytes || state_.last > state_.delivered || unfinished_ ||
+      DiskSpace(files_, options_.directory).fits(DiskSpace::Use::kBacklog)) {
+    return {};
+  }
+  return begin_file(file_number_ + 1);
+}
+
 Status ChangeQueue::forget_delivered() {
+  RETURN_IF_ERROR(end_delivered_file());
   const Place end = this->end();
   const raft::Index delivered = state().delivered;
   const std::uint64_t first = head_.file;

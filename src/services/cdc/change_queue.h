@@ -119,6 +119,9 @@ class ChangeQueue final : public replica::ChangeSink {
   // Returns the first failure of any sync of the last file, given the outcome of another one.
   Status note_sync(const Status& outcome) REQUIRES(mutex_);
   Status begin_file(std::uint64_t number) REQUIRES(mutex_);
+  // Begins a new file if space is short and the last one is delivered. Otherwise the rows that a
+  // DELETE removes from a full disk would keep it full.
+  Status end_delivered_file() EXCLUDES(mutex_);
   Status append(BytesView records) REQUIRES(mutex_);
   Status append_state() REQUIRES(mutex_);
   // Where the last whole entry ends.

@@ -66,6 +66,22 @@ TEST_F(ChangeQueueTest, ReturnsChangesInOrder) {
   EXPECT_EQ(queue_->length(), 3u);
 }
 
+TEST_F(ChangeQueueTest, DeliveredChangesFreeTheirSpaceAtOnceIfThatIsShort) {
+  open();
+  ASSERT_TRUE(add(3, 1'000'000).ok());
+  deliver(3);
+  EXPECT_GT(files_.used_bytes(), 1'000'000U);
+  files_.set_capacity(10'000'000);
+  ASSERT_TRUE(add(4).ok());
+  deliver(3);
+  EXPECT_THAT(read(3), ElementsAre(4));
+  deliver(4);
+  EXPECT_LT(files_.used_bytes(), 1000U);
+  ASSERT_TRUE(add(5).ok());
+  open();
+  EXPECT_THAT(read(0), ElementsAre(5));
+}
+
 TEST_F(ChangeQueueTest, DeliveredChangesAreForgotten) {
   open();
   for (const std::uint64_t index : {3, 4, 9}) ASSERT_TRUE(add(index).ok());
