@@ -210,7 +210,7 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   add_size(tree, "dir_size", disk.directory_bytes);
   if (usage.free_bytes) add_size(tree, "disk_free", *usage.free_bytes);
   tree["disk_space_short"] = store.database().resources().is_space_low();
-  const bool is_full = store.database().is_disk_full();
+  const bool is_full = store.database().resources().takes_no_rows();
   tree["disk_full"] = is_full;
   if (is_full) tree["disk_full_advice"] = replica::kOnlyReserveLeft;
   tree["leader"]["node_id"] = leader != nullptr ? leader->member.node_id : "";
@@ -364,7 +364,7 @@ void add_store_metrics(MetricsText& text, replica::Store& store) {
              report.stalled ? 1 : 0);
   text.gauge("rqlite_store_disk_full",
              "1 while this node, or the majority that it leads, has no disk space for new rows.",
-             store.database().is_disk_full() ? 1 : 0);
+             store.database().resources().takes_no_rows() ? 1 : 0);
   text.gauge("rqlite_raft_commit_stalled",
              "1 while this node is the leader and no majority stores its entries.",
              report.stuck ? 1 : 0);

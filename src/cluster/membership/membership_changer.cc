@@ -60,10 +60,14 @@ Status MembershipChanger::change(raft::ChangeKind kind, const replica::Membershi
   const TimePoint deadline = clock_.now() + timeout_;
   while (true) {
     const Awaited<Status> done(pause_);
-    membership_log_.change_members(kind, change, done.taker());
+    const auto withdraw = membership_log_.change_members(kind, change, done.taker());
     const std::optional<Status> status = done.wait_until(deadline);
     if (!status) {
+      // Later, the reasons for the change may no longer hold.
+      const bool is_withdrawn = withdraw();
       if (pause_->is_stopped()) return stopping();
+      if (is_withdrawn)
+        return {Code::kUnavailable, "a long write runs: try again when it has ended"};
       known_term_ = {};  // the change may still be committed
       return {Code::kDeadline, "the change of members takes too long: is there a majority?"};
     }

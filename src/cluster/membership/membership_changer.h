@@ -28,8 +28,9 @@ class MembershipLog {
   [[nodiscard]] virtual raft::Core::Status raft_status() = 0;
   // Like the methods of Store and Consensus with these names. Callbacks may run on this stack, or
   // later on any thread.
-  virtual void change_members(raft::ChangeKind kind, const replica::MembershipChange& change,
-                              Done done) = 0;
+  virtual std::function<bool()> change_members(raft::ChangeKind kind,
+                                               const replica::MembershipChange& change,
+                                               Done done) = 0;
   virtual void matches(std::vector<raft::RaftId> members,
                        std::function<void(const replica::Consensus::Matches&)> then) = 0;
   virtual void when_applied(raft::Index index, Nanos timeout, Done then) = 0;

@@ -48,9 +48,10 @@ class OwnStore final : public membership::MembershipLog,
   replica::Membership membership() override { return store_.member().membership(); }
   bool was_member(raft::RaftId id) override { return store_.view().was_member(id); }
   raft::Core::Status raft_status() override { return store_.report().raft; }
-  void change_members(raft::ChangeKind kind, const replica::MembershipChange& change,
-                      Done done) override {
-    store_.member().change_members(kind, change, std::move(done));
+  std::function<bool()> change_members(raft::ChangeKind kind,
+                                       const replica::MembershipChange& change,
+                                       Done done) override {
+    return store_.member().change_members(kind, change, std::move(done));
   }
   void matches(std::vector<raft::RaftId> members,
                std::function<void(const replica::Consensus::Matches&)> then) override {

@@ -48,6 +48,17 @@ bool only_selects(std::string_view sql) {
   return true;
 }
 
+bool only_deletes(std::string_view sql) {
+  constexpr std::string_view kWords[] = {"drop", "begin", "commit", "end"};
+  return std::ranges::all_of(split_statements(sql), [&kWords](std::string_view statement) {
+    const Verb verb = verb_of(statement);
+    const std::string_view first = Scanner(statement).next();
+    return verb == Verb::kDelete || verb == Verb::kSelect ||
+           std::ranges::any_of(
+               kWords, [first](std::string_view word) { return equal_ignoring_case(first, word); });
+  });
+}
+
 ParameterNumbers parameters_of(std::string_view statement) {
   ParameterNumbers numbers;
   std::set<std::string_view> names;

@@ -19,6 +19,8 @@ enum class Verb {
 Verb verb_of(std::string_view statement);
 // Whether each statement is a SELECT, or begins or ends a transaction.
 bool only_selects(std::string_view sql);
+// Whether each statement is a DELETE, a DROP or a SELECT, or begins or commits a transaction.
+bool only_deletes(std::string_view sql);
 
 // The numbers that SQLite gives to the parameters, from 1.
 struct ParameterNumbers {

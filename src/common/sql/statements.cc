@@ -55,15 +55,6 @@ std::vector<std::string_view> split_statements(std::string_view sql) {
   return statements;
 }
 
-bool only_deletes(std::string_view sql) {
-  constexpr std::string_view kWords[] = {"delete", "drop", "select", "begin", "commit", "end"};
-  return std::ranges::all_of(split_statements(sql), [&kWords](std::string_view statement) {
-    const std::string_view first = Scanner(statement).next();
-    return std::ranges::any_of(
-        kWords, [first](std::string_view word) { return equal_ignoring_case(first, word); });
-  });
-}
-
 std::uint32_t line_of_statement(std::string_view sql, std::size_t offset) {
   if (const auto next = StatementReader(sql.substr(offset)).next()) offset += next->begin;
   return static_cast<std::uint32_t>(std::ranges::count(sql.substr(0, offset), '\n')) + 1;

@@ -35,10 +35,6 @@ class StatementReader {
 // The text of each statement, as StatementReader finds it.
 std::vector<std::string_view> split_statements(std::string_view sql);
 
-// Whether each statement is a DELETE, a DROP or a SELECT, or begins or commits a transaction. One
-// that begins with WITH is none of these.
-bool only_deletes(std::string_view sql);
-
 // The line of `sql`, from 1, on which the first statement at or after `offset` begins.
 std::uint32_t line_of_statement(std::string_view sql, std::size_t offset);
 

@@ -52,7 +52,8 @@ Result<std::unique_ptr<Replayer>> Replayer::open(const std::string& path, const 
   if (!page_bytes.ok()) return page_bytes.error();
   made->page_bytes_ = *page_bytes;
   made->groups_ = std::make_unique<execution::GroupApply>(
-      *made->writer_, made->no_sessions_, execution::GroupApply::Options{.is_replay = true});
+      *made->writer_, made->no_sessions_,
+      execution::GroupApply::Options{.purpose = execution::Purpose::kHistory});
   return made;
 }
 

@@ -36,6 +36,11 @@ std::uint64_t ClientSessions::admitted_from(const command::StreamPlace& place) {
   return streams_.admitted_from(place);
 }
 
+bool ClientSessions::is_next(const command::StreamPlace& place) {
+  MutexLock lock(mutex_);
+  return streams_.is_next(place);
+}
+
 QueueSessions::Position ClientSessions::position(raft::RaftId member, std::uint64_t epoch) {
   MutexLock lock(mutex_);
   return streams_.position(member, epoch);

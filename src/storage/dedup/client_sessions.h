@@ -42,6 +42,7 @@ class ClientSessions {
                const std::vector<command::RequestResult>& results) EXCLUDES(mutex_);
   void defer_rest(const command::StreamPlace& place) EXCLUDES(mutex_);
   [[nodiscard]] std::uint64_t admitted_from(const command::StreamPlace& place) EXCLUDES(mutex_);
+  [[nodiscard]] bool is_next(const command::StreamPlace& place) EXCLUDES(mutex_);
   // From any thread.
   [[nodiscard]] QueueSessions::Position position(raft::RaftId member, std::uint64_t epoch)
       EXCLUDES(mutex_);

@@ -133,6 +133,11 @@ std::uint64_t QueueSessions::admitted_from(const command::StreamPlace& place) {
   return stream->admitted + 1 - place.first;
 }
 
+bool QueueSessions::is_next(const command::StreamPlace& place) {
+  const Stream* stream = find(raft::RaftId(place.member), place.epoch);
+  return place.first == (stream == nullptr ? place.epoch : stream->admitted + 1);
+}
+
 void QueueSessions::keep(Stream& stream, Failure failure) {
   stream.bytes += failure.record->size();
   stream.failures.push_back(std::move(failure));

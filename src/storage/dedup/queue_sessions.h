@@ -78,6 +78,8 @@ class QueueSessions {
   void defer_rest(const command::StreamPlace& place);
   // How many requests of the stream are admitted, from `place` on.
   [[nodiscard]] std::uint64_t admitted_from(const command::StreamPlace& place);
+  // Whether `place` follows the last admitted request of its stream.
+  [[nodiscard]] bool is_next(const command::StreamPlace& place);
 
   // What a queue must know to continue a stream of an earlier start.
   struct Position {

@@ -147,7 +147,7 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   const auto stops = [&] {
     return was_stopped = was_stopped || must_stop() || writer_.running().is_interrupted();
   };
-  writer_.running().begin(entry.header.index, 1, request, /*is_open=*/true);
+  writer_.running().begin(entry.header.index, 1, request, entry.header.is_open);
   runner_.watch(stops);  // also for steps that the meter does not count
   writer_.stop_while(stops);
   const Status status = runner_.run_alone(request, ahead_->result);
@@ -155,6 +155,7 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   runner_.watch(nullptr);
   SlowestStatements::of_process().count(runner_.take_attempts());
 
+  run.steps = writer_.connection().meter().steps_as_first_attempt();
   if (was_stopped || (!status.ok() && stops())) {
     run.end = RunAhead::End::kStopped;
     run.statements = std::max<std::size_t>(ahead_->result.statements.size(), 1) - 1;
@@ -172,14 +173,21 @@ void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunA
   const Result<std::uint64_t> bytes = status.ok() ? connection.database_bytes() : status;
   if (!bytes.ok()) {
     const bool is_full = bytes.error().code() == Code::kDiskFull;
-    run = {is_full ? RunAhead::End::kDiskFull : RunAhead::End::kTrouble, bytes.error().text()};
-  } else if (meter.exceeded() == Limit::kSteps && !ahead_->result.conflict) {
-    run = {RunAhead::End::kOutOfSteps, meter.excess().text};
-  } else {
-    run.exceeds_disk_budget = meter.exceeded() == Limit::kDisk;
-    run.adds_rows = meter.growth() > 0;
-    run.file_growth = *bytes - std::min(*bytes, bytes_before);
+    run.end = is_full ? RunAhead::End::kDiskFull : RunAhead::End::kTrouble;
+    run.error = bytes.error().text();
+    return;
   }
+  const bool is_out_of_steps = meter.exceeded() == Limit::kSteps && !ahead_->result.conflict;
+  run.end = is_out_of_steps ? RunAhead::End::kOutOfSteps : RunAhead::End::kFinished;
+  run.error = meter.excess().text;
+  for (const command::StatementResult& each : ahead_->result.statements) {
+    if (run.error.empty() && each.codes == sqlite::kTooBigError) run.error = each.error;
+  }
+  run.exceeds_disk_budget = meter.exceeded() == Limit::kDisk;
+  run.adds_rows = meter.growth() > 0;
+  run.counted_bytes = meter.disk_bytes_peak();
+  run.file_growth = *bytes - std::min(*bytes, bytes_before);
+  run.captured_bytes = writer_.captured() - ahead_->mark.captured;
 }
 
 Status GroupApply::undo_run_ahead() {
@@ -328,7 +336,7 @@ void GroupApply::keep(const Item& item) {
     effect.tables = writer_.summary().tables;
     effect.ids = writer_.summary().ids.encode(effect.last_rowid);
   }
-  if (options_.is_replay) return;
+  if (options_.purpose != Purpose::kApply) return;
   // The client of a refused transaction tries again with the same key.
   if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
   outcomes_.keys().add(reader, header_of(item), result);
@@ -393,7 +401,7 @@ Status GroupApply::give_up(const Writer::Mark& mark, std::size_t end, const Stat
 
 void GroupApply::log_schema_changes(const Item& item) {
   const SchemaLog& noted = runner_.schema_log();
-  if (noted.empty() || options_.is_replay) return;
+  if (noted.empty() || options_.purpose != Purpose::kApply) return;
   const std::int64_t version = writer_.connection().schema_version();
   const command::UserView user = command::RequestReader(request_of(item)).user();
   for (const std::string& line : noted.lines(user, header_of(item).index, version))

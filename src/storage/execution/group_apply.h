@@ -50,17 +50,13 @@ class GroupApply {
   struct Options {
     std::size_t group_max = kGroupMax;  // requests that share a transaction; 0: all run alone
     bool reconnects = false;  // before each entry that begins with a request that runs alone
-    // The requests have all run before, and now run on a copy of the database. Their idempotency
-    // keys are ignored.
-    bool is_replay = false;
+    // Unless it is kApply, idempotency keys are ignored.
+    Purpose purpose = Purpose::kApply;
   };
 
   // `writer` and `outcomes` must outlive *this.
   GroupApply(Writer& writer, dedup::ClientSessions& outcomes, const Options& options)
-      : writer_(writer),
-        outcomes_(outcomes),
-        options_(options),
-        runner_(writer, options.is_replay ? Purpose::kHistory : Purpose::kApply) {}
+      : writer_(writer), outcomes_(outcomes), options_(options), runner_(writer, options.purpose) {}
 
   // Sets the next entries. Precondition: the previous ones are finished, and only the last of
   // `work` may defer a request.

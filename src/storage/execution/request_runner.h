@@ -31,9 +31,6 @@ class RequestRunner {
                 std::optional<std::size_t> branch_rows_bytes_max = std::nullopt)
       : writer_(writer), branch_rows_bytes_max_(branch_rows_bytes_max), purpose_(purpose) {}
 
-  // Applies to the requests that follow.
-  void set_purpose(Purpose purpose) { purpose_ = purpose; }
-
   // Whether the request can run inside a transaction of the server's.
   bool runs_in_transaction(BytesView request);
   // Whether it can also share one with other requests, as far as is known before it runs.
@@ -120,7 +117,7 @@ class RequestRunner {
 
   // A request in a group.
   Outcome run_atomic_in_group(Run& run);
-  [[nodiscard]] bool must_ungroup(const RequestRules& rules, StatementRunner& runner);
+  [[nodiscard]] bool must_ungroup(StatementRunner& runner);
 
   // The statements, alone or in a group.
   Outcome run_statements(Run& run);
@@ -142,7 +139,7 @@ class RequestRunner {
 
   Writer& writer_;
   const std::optional<std::size_t> branch_rows_bytes_max_;
-  Purpose purpose_;
+  const Purpose purpose_;
   std::function<bool()> expired_;
   Status trouble_;
   StoredStatements stored_;  // of the request that runs alone

@@ -87,14 +87,20 @@ Consensus::~Consensus() {
 }
 
 void Consensus::propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
-                               std::unique_ptr<raft::Proposal> proposal) {
+                               std::unique_ptr<raft::Proposal> proposal,
+                               std::shared_ptr<void> kept) {
   // Shared, because a thread that has stopped drops the callback.
   auto shared = std::make_shared<std::unique_ptr<raft::Proposal>>(std::move(proposal));
-  const bool taken =
-      thread_->call([kind, id, context = std::move(context), shared](raft::Driver& driver) {
-        driver.propose_change(kind, id, context, std::move(*shared));
-      });
-  if (!taken) (*shared)->failed({Code::kUnavailable, "store not open"});
+  const auto refuse = [shared] { (*shared)->failed({Code::kUnavailable, "store not open"}); };
+  const auto propose = [=, context = std::move(context),
+                        kept = std::move(kept)](raft::Driver& driver) {
+    driver.propose_change(kind, id, context, std::move(*shared));
+  };
+  // A round takes its calls before its proposals, so the change waits for the next one.
+  const auto postpone = [=, this](raft::Driver&) {
+    if (!thread_->call(propose)) refuse();
+  };
+  if (!thread_->call(postpone)) refuse();
 }
 
 void Consensus::snapshot_taken(const snapshot::SnapshotRecord& record, std::uint64_t trailing) {

@@ -76,8 +76,9 @@ class Consensus {
   void propose(std::unique_ptr<raft::Proposal> proposal) { thread_->propose(std::move(proposal)); }
   // Fails proposals that have waited longer than apply_timeout. Must be called periodically.
   void expire_proposals() { thread_->expire(std::chrono::steady_clock::now()); }
+  // The change follows all earlier proposals, and precedes all that come after the end of `kept`.
   void propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
-                      std::unique_ptr<raft::Proposal> proposal);
+                      std::unique_ptr<raft::Proposal> proposal, std::shared_ptr<void> kept);
   void read(std::vector<std::unique_ptr<raft::Read>> reads) { thread_->read(std::move(reads)); }
   void applied(raft::Index index) { thread_->applied(index); }
   // Truncates the log. In a cluster, the last `trailing` entries before the snapshot stay for

@@ -112,9 +112,11 @@ dedup::QueueSessions::Verdict Database::verdict(std::uint64_t number) {
   return parts_.outcomes.verdict(parts_.member.node_id(), number);
 }
 
-Resources Database::resources() { return parts_.gauge.measure(parts_.machine); }
-
-bool Database::is_disk_full() { return parts_.proposer.is_disk_full(resources()); }
+Resources Database::resources() {
+  Resources now = parts_.gauge.measure(parts_.machine);
+  now.is_majority_full = parts_.consensus.is_majority_full();
+  return now;
+}
 
 void Database::confirm(std::vector<std::unique_ptr<raft::Read>> reads) {
   parts_.consensus.read(std::move(reads));

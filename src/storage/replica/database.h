@@ -64,7 +64,7 @@ class Database final : private Reads::Log {
     dedup::ClientSessions& outcomes;
     execution::ReaderPool& readers;
     Staleness& staleness;
-    const ResourceGauge& gauge;
+    ResourceGauge& gauge;
     const sqlite::ConnectionSettings& connection;
     const execution::SlowLog& slow_log;
     const Clock& clock;
@@ -166,8 +166,6 @@ class Database final : private Reads::Log {
 
   // For callers that open connections of their own.
   [[nodiscard]] Resources resources();
-  // See Proposer::is_disk_full().
-  [[nodiscard]] bool is_disk_full();
   [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const {
     return parts_.connection;
   }

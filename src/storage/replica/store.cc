@@ -67,6 +67,17 @@ Store::Report Store::report() {
   return report;
 }
 
+void Store::propose(Bytes command, std::unique_ptr<WriteCallback> callback) {
+  consensus_->propose(std::make_unique<WriteProposal>(std::move(command), std::move(callback)));
+}
+
+void Store::propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
+                           std::unique_ptr<WriteCallback> callback, WriteGate::Hold hold) {
+  consensus_->propose_change(kind, id, std::move(context),
+                             std::make_unique<WriteProposal>(Bytes(), std::move(callback)),
+                             std::move(hold));
+}
+
 void Store::on_snapshot(const snapshot::SnapshotRecord& record, bool replaced) {
   CHECK(has_parts());
   directory_->on_snapshot(record, replaced);

@@ -65,7 +65,7 @@ namespace rqlite::replica {
 // of database().
 // Threads: any, except for close(). Callbacks run on the store's threads and must not block.
 // Failure: a storage error ends the store, and Options::on_failure is called once.
-class Store final : private Applier::Listener {
+class Store final : private Applier::Listener, private Proposer::Log {
  public:
   struct Options {
     std::string directory;  // absolute; created if missing
@@ -258,6 +258,15 @@ class Store final : private Applier::Listener {
   void expire_waiting() override;
   void on_snapshot_wanted() override;
   void on_failure(const Status& why) override;
+  // Proposer::Log
+  void propose(Bytes command, std::unique_ptr<WriteCallback> callback) override;
+  void propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
+                      std::unique_ptr<WriteCallback> callback, WriteGate::Hold hold) override;
+  void run_between(Applier::Job job) override { apply_thread_->run_between(std::move(job)); }
+  Status stalled() override { return apply_thread_->stalled(); }
+  Resources measure() override { return gauge_->measure(*machine_); }
+  std::int64_t growth() override { return machine_->extent().growth; }
+  bool is_majority_full() override { return consensus_->is_majority_full(); }
   // Logs a change of leader, and this node's removal.
   void tell_news();
 

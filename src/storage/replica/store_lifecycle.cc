@@ -88,7 +88,9 @@ Status Store::start() {
     lock_.emplace(std::move(*lock));
   }
   RETURN_IF_ERROR(clear_scratch());
-  gauge_.emplace(files_, paths_, options_.write_timeout, options_.memory_bytes);
+  gauge_.emplace(files_, paths_, clock_,
+                 ResourceGauge::Options{options_.write_timeout, options_.memory_bytes,
+                                        options_.changes != nullptr});
   RETURN_IF_ERROR(found_if_new());
   if (options_.changes != nullptr) {
     sqlite::ChangeCapture::Options capture = options_.capture;
@@ -185,7 +187,7 @@ void Store::start_applying(const snapshot::SnapshotRecord& record) {
                                raft::Index at,
                                const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
           .changes = options_.changes,
-          .measure = [this] { return gauge_->measure(*machine_); }});
+          .measure = [this] { return measure(); }});
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));
@@ -309,9 +311,9 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
 }
 
 void Store::make_parts(const snapshot::SnapshotRecord& record) {
-  proposer_ = std::make_unique<Proposer>(
-      *consensus_, *apply_thread_, *machine_, view_, [this] { return gauge_->measure(*machine_); },
-      options_.time_limit_of, clock_, options_.connection.foreign_keys);
+  Proposer::Log& own = *this;
+  proposer_ = std::make_unique<Proposer>(own, view_, options_.time_limit_of, clock_,
+                                         options_.connection.foreign_keys);
   replacer_.emplace(*proposer_, set_aside_, files_, paths_, clock_);
   inbox_.emplace(
       Inbox::Parts{*consensus_, *applier_, view_, applied_, staleness_, set_aside_, clock_});

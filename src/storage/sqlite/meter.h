@@ -71,10 +71,6 @@ class Meter {
   // count of earlier requests.
   [[nodiscard]] std::int64_t rewritten_bytes() const { return counters_.rewritten_bytes; }
   void set_rewritten_bytes(std::int64_t bytes) { counters_.rewritten_bytes = bytes; }
-  // Whether it has exceeded the disk space only with the worst case for its pages.
-  [[nodiscard]] bool exceeded_by_estimate() const {
-    return exceeded() == Limit::kDisk && counters_.exceeded_by != kRqliteNoWorstCase;
-  }
   // The limit that a statement has exceeded since start().
   [[nodiscard]] Limit exceeded() const {
     switch (counters_.stop) {

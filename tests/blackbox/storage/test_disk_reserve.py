@@ -1,5 +1,6 @@
 """Rows fill a disk only up to its reserve, and the operator can then delete them."""
 
+import resource
 import shutil
 
 import pytest
@@ -112,6 +113,45 @@ def test_reserve_is_only_for_writes_that_add_no_data(start_node, small_disk):
         assert NO_ROWS in node.client.execute([sql]).json["error"]
     node.client.must("UPDATE logs SET line = upper(line)", "DELETE FROM logs WHERE id = 1")
     assert node.client.column("SELECT line FROM logs") == ["TWO"]
+
+
+def test_vacuum_on_a_full_disk_makes_space_for_rows(start_node, small_disk):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(*TABLE, "INSERT INTO logs(line) SELECT zeroblob(3900) FROM generate_series(1, 3000)")
+    assert node.client.send("POST", "/snapshot").status in (200, 204)
+    Ballast(small_disk).fill(12 * MEBI)
+    node.client.must("WITH old AS (SELECT id FROM logs) DELETE FROM logs WHERE id IN old")
+    node.client.must("VACUUM")
+    eventually(lambda: "error" not in node.client.execute([[INSERT, "again"]]).text)
+
+
+def test_delete_with_change_capture_empties_a_full_disk_in_parts(start_node, small_disk):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(*TABLE)
+    for _ in range(12):
+        node.client.must("INSERT INTO logs(line) SELECT printf('%.1900c', 'x') FROM generate_series(1, 1000)")
+    node.stop()
+    node.flags += ("-cdc-config", "stdout")
+    node.start()
+    Ballast(small_disk).fill(12 * MEBI)
+    assert "disk is full" in node.client.execute(["DELETE FROM logs WHERE id <= 4000"]).text
+    # Together, their changes exceed the free space.
+    for _ in range(24):
+        eventually(lambda: "error" not in node.client.execute([DELETE]).text)
+    node.kill()
+    node.start()
+    assert node.client.value("SELECT count(*) FROM logs") == 0
+
+
+def test_writes_resume_when_the_limit_on_file_sizes_is_lifted(make_node):
+    node = make_node()
+    node.wrapper = ["prlimit", "--fsize=30000000:unlimited"]
+    node.start()
+    node.client.must(*TABLE)
+    large = "INSERT INTO logs(line) VALUES(randomblob(4000000))"
+    eventually(lambda: "disk is full" in node.client.execute([large]).text)
+    resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY,) * 2)
+    eventually(lambda: "error" not in node.client.execute([large]).text)
 
 
 def test_large_wal_does_not_take_the_reserve(start_node, home, request):

@@ -1,6 +1,7 @@
 """Long writes: they can be cancelled, reads go on beside them, and no user stops the others."""
 
 import signal
+import time
 
 import pytest
 from conftest import start_trio
@@ -170,6 +171,49 @@ def test_write_with_few_but_large_rows_becomes_a_long_write(node, statement):
     before = node.client.execute([[INSERT, ""]], "raft_index").json["raft_index"]
     # The first attempt, the open entry, and the entry that keeps it.
     assert node.client.execute([statement], "raft_index").json["raft_index"] > before + 1
+
+
+def test_timeout_and_cancel_end_a_write_that_reads_behind_large_values(node):
+    node.client.must("CREATE TABLE files AS SELECT zeroblob(2000000) AS content, value AS name "
+                     "FROM generate_series(1, 20)", TABLE,
+                     "INSERT INTO t(v) SELECT -value FROM generate_series(1, 200000)")
+    lookup = "UPDATE t SET v = (SELECT rowid FROM files WHERE name + 0 = v)"
+    slow = begin(node, [lookup])
+    cancel(node)
+    assert slow.result().json["error"] == CANCELLED
+    assert node.client.execute([lookup], db_timeout="200ms").results == [{"error": "execute timeout"}]
+
+
+def test_long_sql_has_only_one_first_attempt(node):
+    node.client.must(TABLE)
+    indexes = [node.client.execute([LONG], "raft_index").json["raft_index"] for _ in range(3)]
+    # The open entry, and the entry that keeps it.
+    assert indexes == [indexes[0], indexes[0] + 2, indexes[0] + 4]
+
+
+def test_member_joins_and_leaves_between_long_writes(make_member):
+    first = make_member()
+    first.start()
+    first.client.must(TABLE)
+    slow = [begin(first, [LONG]) for _ in range(4)]
+    await_open(first)
+    joiner = make_member("-raft-non-voter", first=first)
+    joiner.start()
+    slow += [begin(first, [LONG]) for _ in range(2)]
+    assert first.client.send("DELETE", "/remove", {"id": joiner.client.status("store.node_id")}).status == 200
+    assert [each.result().results[0].get("rows_affected") for each in slow] == [1] * 6
+
+
+def test_write_is_stored_although_its_follower_has_stopped_waiting(trio):
+    leader, follower = trio.leader(), trio.followers()[0]
+    earlier = begin(leader, [ENDLESS])
+    await_open(leader)
+    assert "outcome is unknown" in follower.client.execute([LONG], timeout="100ms").json["error"]
+    later = begin(follower, [[INSERT, "later"]])
+    time.sleep(0.5)  # until it waits at the leader, too
+    cancel(leader)
+    assert earlier.result().json["error"] == CANCELLED and later.result().status == 200
+    eventually(lambda: set(values(leader)) == {"later", 3_000_000})
 
 
 def test_size_of_a_request_does_not_extend_its_timeout(node):

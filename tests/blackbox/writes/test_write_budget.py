@@ -48,17 +48,17 @@ def test_writes_over_write_timeout_fail_on_any_node_and_in_queue(make_member):
     trio = start_trio(make_member, "-write-timeout", "10ms")
     for node in trio[:2]:
         reply = node.client.execute([[INSERT, 1], [ENDLESS], [INSERT, 2]])
-        assert errors(reply) == ["", "execute timeout", "execute timeout"]
+        assert reply.json["error"].startswith("execute timeout")
         assert "(-write-timeout)" in node.client.send("POST", "/db/execute?queue&wait", [ENDLESS]).text
         node.client.must("INSERT INTO t(v) VALUES(3)")
     trio.wait_until_equal()
     for node in trio:
-        assert node.rows() == 4
-        node.await_log(f"steps (-write-timeout): {ENDLESS}")
+        assert node.rows() == 2
+    trio.leader().await_log(f"steps (-write-timeout): {ENDLESS}")
     trio[2].kill()
     trio[2].start()
     trio.wait_until_equal()
-    assert trio[2].rows() == 4
+    assert trio[2].rows() == 2
 
 
 def test_write_that_would_fill_the_disk_fails_and_queue_goes_on(start_node, small_disk):

@@ -8,7 +8,6 @@
 
 #include "fakes/machine_fixture.h"
 #include "fakes/seeds.h"
-#include "storage/execution/preflight.h"
 
 namespace rqlite::execution {
 namespace {
@@ -62,16 +61,6 @@ class GroupApplyCommitsTest : public ::testing::Test {
     machine_.close();
     ASSERT_TRUE(machine_.open().ok());
     EXPECT_EQ(machine_.dump(), roomy_.dump());
-  }
-
-  Status dry_run(const TestRequest& request) {
-    const Bytes bytes = replica::command_of({request}, 9);
-    std::optional<command::Command> command = command::decode_command(bytes);
-    if (!command) return invalid("not a command");
-    return Preflight(**machine_.writer().for_preflights())
-        .check_fit(
-            command->requests.front(), command->header, [] { return false; },
-            [](std::uint64_t) { return std::optional<std::uint64_t>(0); });
   }
 
   static std::string text_of(const std::vector<command::RequestResult>& results) {
@@ -141,33 +130,6 @@ TEST_F(GroupApplyCommitsTest, ErrorUndoesAllOfAnAllOrNothingScript) {
   machine_.close();
   ASSERT_TRUE(machine_.open().ok());
   EXPECT_EQ(machine_.dump(), before);
-}
-
-TEST_F(GroupApplyCommitsTest, DryRunFindsWhatDoesNotFitAndLeavesNothing) {
-  const std::string before = machine_.dump();
-  const TestRequest request =
-      alone({"PRAGMA foreign_keys=ON", kSparseUpdate, "VACUUM INTO '/data2'", "VACUUM"});
-  files_.set_capacity(files_.used_bytes() + kDatabaseBytes / 10);
-  EXPECT_EQ(dry_run(request).code(), Code::kDiskFull);
-  EXPECT_EQ(machine_.dump(), before);
-  files_.set_capacity(std::nullopt);
-  EXPECT_TRUE(dry_run(request).ok());
-  EXPECT_FALSE(*files_.exists("/data2"));
-  EXPECT_EQ(machine_.dump(), before);
-  EXPECT_FALSE(machine_.writer().foreign_keys());
-}
-
-TEST_F(GroupApplyCommitsTest, DryRunGoesOnWhereverTheMembersDo) {
-  ASSERT_TRUE(machine_.apply({{{"CREATE VIRTUAL TABLE words USING fts5(w)"}}}).ok());
-  files_.set_capacity(files_.used_bytes() + kDatabaseBytes / 10);
-  for (const char* first :
-       {"INSERT OR ROLLBACK INTO t(id) VALUES(1)", "INSERT INTO words VALUES('one')",
-        "INSERT INTO t(b) VALUES(zeroblob(2000000000))"}) {
-    const TestRequest request{
-        .sql = {first, kSparseUpdate, "INSERT INTO t(b) VALUES(zeroblob(500000))"},
-        .budget = kBudget};
-    EXPECT_EQ(dry_run(request).code(), Code::kDiskFull) << first;
-  }
 }
 
 // Recovery replays the WAL of an unfinished snapshot by its checksums.

@@ -55,14 +55,19 @@ class FakeGroup final : public MembershipLog {
     status.transferring = transferring_;
     return status;
   }
-  void change_members(raft::ChangeKind kind, const replica::MembershipChange& change,
-                      Done done) override EXCLUDES(mutex_) {
+  std::function<bool()> change_members(raft::ChangeKind kind,
+                                       const replica::MembershipChange& change, Done done) override
+      EXCLUDES(mutex_) {
     Status status;
     {
       MutexLock lock(mutex_);
       note(kind, change);
       changed_.notify_all();
-      if (holds_) return held_.push_back(std::move(done));
+      if (has_long_write_) return [] { return true; };
+      if (holds_) {
+        held_.push_back(std::move(done));
+        return [] { return false; };
+      }
       if (!answers_.empty()) {
         status = std::move(answers_.front());
         answers_.pop_front();
@@ -70,6 +75,7 @@ class FakeGroup final : public MembershipLog {
       if (status.ok()) apply(kind, change);
     }
     done(status);
+    return [] { return false; };
   }
   void matches(std::vector<raft::RaftId> members,
                std::function<void(const replica::Consensus::Matches&)> then) override
@@ -202,6 +208,11 @@ class FakeGroup final : public MembershipLog {
   void apply_add(raft::RaftId id, const std::string& node_id) REQUIRES(mutex_) {
     members_[id] = {{node_id, kNowhere, true}, true};
   }
+  // From now on, no change is proposed.
+  void begin_long_write() EXCLUDES(mutex_) {
+    MutexLock lock(mutex_);
+    has_long_write_ = true;
+  }
   // From now on, holds all answers back.
   void hold() EXCLUDES(mutex_) {
     MutexLock lock(mutex_);
@@ -282,6 +293,7 @@ class FakeGroup final : public MembershipLog {
   Status applied_ GUARDED_BY(mutex_);
   Status barrier_ GUARDED_BY(mutex_);
   std::function<void()> on_applied_ GUARDED_BY(mutex_);
+  bool has_long_write_ GUARDED_BY(mutex_) = false;
   bool holds_ GUARDED_BY(mutex_) = false;
   std::vector<Done> held_ GUARDED_BY(mutex_);
   std::vector<std::unique_ptr<raft::Read>> reads_ GUARDED_BY(mutex_);

@@ -202,6 +202,13 @@ TEST_F(MembersServiceTest, WaitForOtherChangeIsLimited) {
   EXPECT_THAT(told(), SizeIs(3));
 }
 
+TEST_F(MembersServiceTest, ChangeThatWaitsTooLongForAWriteIsWithdrawn) {
+  membership_log_.begin_long_write();
+  std::future<std::string> removed = ask_to_remove("two");
+  sleep_over(options_.change_timeout);
+  EXPECT_EQ(removed.get(), "unavailable: a long write runs: try again when it has ended");
+}
+
 TEST_F(MembersServiceTest, WaitForMajorityIsLimited) {
   membership_log_.hold();
   std::future<std::string> removed = ask_to_remove("two");

@@ -53,7 +53,7 @@ class LongWritesTest : public ::testing::TestWithParam<std::size_t> {
     gate_.pass(origin ? command::encode_command(batch_of(entry), first, *origin)
                       : command::encode_command(batch_of(entry), first, place),
                continue_if_deferred(on_outcome(tell), 0, [this](DeferredWrite deferred) {
-                 writes_.open(std::move(deferred), terms_);
+                 writes_.open(std::move(deferred), plan_);
                }));
   }
 
@@ -101,13 +101,14 @@ class LongWritesTest : public ::testing::TestWithParam<std::size_t> {
   Told told_;
   Status leads_;
   std::function<void()> meanwhile_;
-  LongWrites::Terms terms_{header()};
+  WritePlan plan_{.header = {.level = command::kSixthLevel, .is_open = true}};
   raft::Index last_;
   WriteGate gate_{std::bind_front(&LongWritesTest::append, this)};
   MachineOnDisk node_{files_, {.group_max = GetParam()}};
   std::deque<raft::Committed> log_;
   LongWrites writes_{{gate_, std::bind_front(&LongWritesTest::append, this), header,
-                      [this] { return leads_; }, node_.clock()}};
+                      [this] { return leads_; }, [] { return Resources{.free_bytes = 10}; },
+                      node_.clock()}};
 };
 
 TEST_P(LongWritesTest, OpenEntryTakesEffectOnlyWithItsKeep) {
@@ -164,7 +165,7 @@ TEST_P(LongWritesTest, CancelledWriteStaysCancelledForItsCopies) {
 }
 
 TEST_P(LongWritesTest, StepLimitUndoesEarlierStatements) {
-  terms_.header.budget.steps = 50'000;
+  plan_.header.budget.steps = 50'000;
   write({{{kAddsRow, kNeverEnds}}});
   apply_all();
   ASSERT_EQ(told_.size(), 1u);
@@ -173,7 +174,7 @@ TEST_P(LongWritesTest, StepLimitUndoesEarlierStatements) {
 }
 
 TEST_P(LongWritesTest, TimeoutKeepsTheStatementsThatHaveFinished) {
-  terms_.timeout = 1s;
+  plan_.time_limit = 1s;
   meanwhile_ = [this] { node_.clock().advance(1ms); };
   write({{{kAddsRow, kNeverEnds, kAddsRow}}});
   write({{{"BEGIN", kAddsRow, kNeverEnds, "COMMIT"}}});
@@ -185,7 +186,7 @@ TEST_P(LongWritesTest, TimeoutKeepsTheStatementsThatHaveFinished) {
 }
 
 TEST_P(LongWritesTest, SecondTimeoutRunsNothing) {
-  terms_.timeout = 1s;
+  plan_.time_limit = 1s;
   const raft::Index second_attempt = last_.next().next().next();
   meanwhile_ = [&] { node_.clock().advance(last_ == second_attempt ? 100ms : 1ms); };
   write({{{kAddsSlowly, kNeverEnds}}});
@@ -195,8 +196,7 @@ TEST_P(LongWritesTest, SecondTimeoutRunsNothing) {
 }
 
 TEST_P(LongWritesTest, WriteThatDoesNotFitIsDroppedWithoutAnotherWrite) {
-  terms_.disk.emplace([] { return Resources{.free_bytes = 10}; }, node_.clock(), 100,
-                      DiskWatch::Rows::kMayGrow);
+  plan_.disk = {.reserved_bytes = 100};
   write({{{kAddsSlowly}}});
   apply_all();
   EXPECT_EQ(told_, Told{kDoesNotFit});
@@ -228,7 +228,7 @@ TEST_P(LongWritesTest, DeposedLeaderKnowsThatNothingIsStored) {
   };
   apply_all();
   EXPECT_EQ(told_, Told{"not leader"});
-  EXPECT_FALSE(writes_.has_open_write());
+  EXPECT_FALSE(cancel());
 }
 
 TEST_P(LongWritesTest, LostKeepLeavesTheOutcomeUnknown) {

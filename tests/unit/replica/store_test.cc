@@ -279,7 +279,7 @@ TEST_F(StoreTest, AForwardedWriteIsAppliedOnceHoweverItComesAgain) {
   EXPECT_TRUE(is_first(forward(batch, origin, 0s)));
   // The repetition need not be in time again.
   EXPECT_TRUE(is_first(forward(batch, origin, 10s)));
-  EXPECT_TRUE(is_first(forward(batch, origin, 1ns)));
+  EXPECT_TRUE(is_first(forward(batch, origin, 1us)));
   restart(0s);
   EXPECT_TRUE(is_first(forward(batch, origin, 0s)));
   restart(10s);

@@ -37,6 +37,24 @@ TEST(WriteGateTest, KeepsCommandsAndTurnsInOrder) {
   EXPECT_EQ(passed, "abcde");
 }
 
+TEST(WriteGateTest, TurnsThatEndAtOnceDoNotNest) {
+  WriteGate gate([](const Bytes&, std::unique_ptr<WriteCallback>) {});
+  WriteGate::Hold first;
+  gate.take_turn(turn_into(first));
+  std::string calls;
+  for (int i = 0; i < 3; i++) {
+    gate.take_turn([&calls](WriteGate::Hold hold) {
+      calls += "(";
+      hold.reset();
+      calls += ")";
+    });
+  }
+  first.reset();
+  EXPECT_EQ(calls, "()()()");
+  gate.take_turn(turn_into(first));
+  EXPECT_NE(first, nullptr);
+}
+
 TEST(WriteGateTest, ATurnWaitsForTheCommandThatPasses) {
   WriteGate::Hold hold;
   WriteGate gate([&](const Bytes&, std::unique_ptr<WriteCallback>) {

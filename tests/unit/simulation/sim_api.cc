@@ -14,8 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint64_t kTimeoutMs = 800;
-
 queue::WriteQueue::Limits any_limits(Random& random) {
   return {.waiting = {.capacity = 2 + random.below(20),
                       .bytes_max = 4 << 10,
@@ -40,7 +38,7 @@ class SimApi::Write final : public forwarding::ClientRequest {
     // May arrive after this member has ended.
     const auto propose = [request = request_, origin = *copy.origin](
                              SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
-      there.propose_write({request, std::nullopt, origin, std::move(answer)});
+      there.proposer().write({request, std::nullopt, origin, std::move(answer)});
     };
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(copy.timeout).count();
     SimCalls& calls = api_.node_.calls();
@@ -55,7 +53,7 @@ class SimApi::Write final : public forwarding::ClientRequest {
   void run_here(const std::optional<command::Origin>& origin, OnFailure rejected) override {
     CHECK(origin);
     api_.node_.calls().later(0, [this, origin = *origin, rejected = std::move(rejected)] {
-      api_.node_.propose_write(
+      api_.node_.proposer().write(
           {request_, std::nullopt, origin, std::make_unique<AnswerHere>(*this, rejected)});
     });
   }
@@ -120,6 +118,7 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
                std::unique_ptr<queue::Spooler> spooler)
     : node_(node),
       world_(world),
+      level_(node.database().view().level()),
       origins_(node.id(), numbers.first()),
       proxy_(static_cast<forwarding::LeaderProxy::Dependencies&>(*this), *this, origins_, counters_,
              world.clock, {.retry = {1s, 50ms}, .at_once = 1 + world.random.below(4)}),
@@ -128,6 +127,8 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
                                                  world.clock, std::move(spooler))) {}
 
 raft::RaftId SimApi::raft_id() { return node_.id(); }
+
+std::uint32_t SimApi::cluster_level() { return queue_ ? node_.database().view().level() : level_; }
 
 // The queue merges batches in two seconds of three.
 std::size_t SimApi::batch_bytes_wanted() {
@@ -149,21 +150,24 @@ void SimApi::work() {
 }
 
 void SimApi::write(Bytes request, Done done) {
-  forward(std::move(request), [&world = world_, done = std::move(done)](
-                                  const Result<requests::Requests::Response>& response) {
+  auto then = [&world = world_,
+               done = std::move(done)](const Result<requests::Requests::Response>& response) {
     if (!response.ok()) return done(response.error());
     if (response->result.is_refused) return done({Code::kUnavailable, response->result.error});
     const std::vector<command::StatementResult>& results = response->result.statements;
     const bool is_of_insert = results.size() == 1 && results[0].rows_affected == 1;
     if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
     done({});
-  });
+  };
+  // Some clients give up while the leader still has their write.
+  forward(std::move(request), std::move(then),
+          world_.random.chance(0.1) ? 1 + world_.random.below(20) : kTimeoutMs);
 }
 
-void SimApi::forward(Bytes request, requests::Requests::Then then) {
+void SimApi::forward(Bytes request, requests::Requests::Then then, std::uint64_t timeout_ms) {
   proxy_.forward(
       forwarding::RequestKind::kExecute,
-      {.repeat = forwarding::Repeat::kWrite, .timeout = std::chrono::milliseconds(kTimeoutMs)},
+      {.repeat = forwarding::Repeat::kWrite, .timeout = std::chrono::milliseconds(timeout_ms)},
       std::make_unique<Write>(*this, std::move(request), std::move(then)));
 }
 
@@ -222,7 +226,7 @@ void SimApi::write(Bytes batch, const command::StreamPlace& place,
   on_leader(
       [batch = std::move(batch), place](SimNode& there,
                                         std::unique_ptr<replica::WriteCallback> answer) {
-        there.propose_write({batch, place, std::nullopt, std::move(answer)});
+        there.proposer().write({batch, place, std::nullopt, std::move(answer)});
       },
       std::make_unique<Batch>(*this, place.first, std::move(callback)));
 }

@@ -38,7 +38,8 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   using Done = std::function<void(const Status&)>;
   void write(Bytes request, Done done);
   // The same for any request, with its result.
-  void forward(Bytes request, requests::Requests::Then then);
+  static constexpr std::uint64_t kTimeoutMs = 800;
+  void forward(Bytes request, requests::Requests::Then then, std::uint64_t timeout_ms = kTimeoutMs);
   [[nodiscard]] queue::WriteQueue& queue() { return *queue_; }
   [[nodiscard]] forwarding::FollowerReads& follower_reads() { return follower_reads_; }
 
@@ -58,7 +59,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   raft::Index applied_index() override;
 
   raft::RaftId raft_id() override;
-  std::uint32_t cluster_level() override { return command::kLevelMax; }
+  std::uint32_t cluster_level() override;
   std::size_t batch_bytes_wanted() override;
   bool is_busy_with_other_writes() override;
   void write(Bytes batch, const command::StreamPlace& place,
@@ -72,6 +73,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
 
   SimNode& node_;
   SimWorld& world_;
+  const std::uint32_t level_;  // at the start
   dedup::OriginNumbers origins_;
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;

@@ -29,7 +29,10 @@ SimCluster::SimCluster(std::uint64_t seed, Load load, const LeftOut& left_out)
   snapshot::SnapshotRecord founded;
   founded.index = raft::Index(1);
   founded.term = raft::Term(1);
-  founded.state.level = command::kLevelMax;
+  // Some clusters are being upgraded.
+  founded.state.level = load == Load::kInserts && seed % 4 == 2
+                            ? command::kFourthLevel + static_cast<std::uint32_t>(seed / 4 % 3)
+                            : command::kLevelMax;
   founded.state.awaits_backup = world_.awaits_backup;
   raft::Members all;
   for (std::uint64_t i = 1; i <= members; i++) {
@@ -89,16 +92,9 @@ std::string SimCluster::story() const {
 
 void SimCluster::propose(SimNode& to, const replica::TestEntry& entry,
                          std::unique_ptr<replica::WriteCallback> then) {
-  command::Header header = world_.header();
-  if (entry.front().budget != sqlite::Budget()) header.budget = entry.front().budget;
-  if (!then && entry.size() == 1 && world_.random.chance(0.3)) {
-    return to.propose_open({replica::batch_of(entry), std::nullopt, std::nullopt,
-                            replica::on_done([](const Status&) {})},
-                           header);
-  }
-  // Nobody proposes again what the members defer, but they must agree on that.
-  if (!then && world_.random.chance(0.2)) header.first_steps = 1 + world_.random.below(2000);
-  to.propose(command::encode_command(replica::batch_of(entry), header), std::move(then));
+  to.proposer().write({replica::batch_of(entry), std::nullopt, std::nullopt,
+                       then ? std::move(then) : ignored_outcome()},
+                      entry.front().budget);
 }
 
 void SimCluster::create_tables() {

@@ -307,6 +307,13 @@ void SimDatabase::note(const raft::Committed& entry,
   digest_ = world_.checker.applies(id_, digest_, {entry.index, entry.term, entry.kind, content},
                                    proposal);
   world_.digests[entry.index.value()] = digest_;
+  if (command && command->header.is_open) world_.open_entries[entry.index.value()] = entry.term;
+  const auto* const keep = command ? std::get_if<command::Keep>(&command->task) : nullptr;
+  if (keep != nullptr && keep->index + 1 != entry.index.value() &&
+      world_.open_entries[keep->index] == entry.term) {
+    world_.checker.fail(
+        fmt::format("its own leader has interrupted the open entry {}", keep->index));
+  }
 }
 
 void SimDatabase::restored() {
@@ -319,6 +326,7 @@ void SimDatabase::restored() {
 }
 
 void SimDatabase::on_members(const snapshot::Snapshotter::Applied& now) {
+  view_.set_level(now.state.level);
   view_.members_changed("c", replica::Membership(now.state.members, now.conf_state), now.index,
                         now.state.former);
 }

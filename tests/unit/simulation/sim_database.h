@@ -59,6 +59,8 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   // The entries up to `last` were in the log at the start.
   void replays_until(raft::Index last) { replays_until_ = last; }
 
+  void run_between(replica::Applier::Job job) { applier_->run_between(std::move(job)); }
+  [[nodiscard]] std::int64_t growth() { return machine_->extent().growth; }
   // Takes a view between two batches.
   void take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then);
 

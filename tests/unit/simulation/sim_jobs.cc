@@ -78,7 +78,7 @@ void SimJobs::run_next(SimNode& node, const std::shared_ptr<Runner>& runner) {
     runner->schedule.note_run(name, world.clock.now() - *runner->run_began, rows);
     runner->run_began.reset();
   };
-  node.propose_write(
+  node.proposer().write(
       {job->request, std::nullopt, std::nullopt, replica::on_outcome(std::move(end))});
 }
 

@@ -75,12 +75,12 @@ void SimLoader::sent(const Status& status) {
 }
 
 void SimLoader::put(const command::Piece& piece, std::unique_ptr<replica::WriteCallback> callback) {
-  node_.propose(command::encode_command(piece, world_.header()), std::move(callback));
+  if (node_.runs()) node_.proposer().real().put(piece, std::move(callback));
 }
 
 void SimLoader::put(const command::Replacement& replacement,
                     std::unique_ptr<replica::WriteCallback> callback) {
-  node_.propose(command::encode_command(replacement, world_.header()), std::move(callback));
+  if (node_.runs()) node_.proposer().real().put(replacement, std::move(callback));
 }
 
 }  // namespace rqlite::simulation

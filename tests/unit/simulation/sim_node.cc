@@ -11,7 +11,6 @@
 #include "storage/command/request.h"
 #include "storage/raft/message.h"
 #include "storage/raft/segment_log.h"
-#include "storage/replica/apply/machine.h"
 #include "storage/replica/members/membership.h"
 
 namespace rqlite::simulation {
@@ -136,11 +135,7 @@ Status SimNode::open() {
                           log_reads_.push_back(std::move(what));
                         }});
   database_->view().core_started(driver_->status());
-  gate_.emplace(std::bind_front(&SimNode::propose_now, this));
-  long_writes_.emplace(replica::LongWrites::Parts{
-      *gate_, std::bind_front(&SimNode::propose_now, this), [this] { return world_.header(); },
-      [this] { return leads() ? Status() : Status(Code::kNotLeader, "not leader"); },
-      world_.clock});
+  proposer_ = std::make_unique<SimProposer>(*this, world_, files_);
   replica::Reads::Log& own = *this;
   reads_ = std::make_unique<replica::Reads>(own, database_->view(), database_->readers(),
                                             database_->applied(), world_.clock);
@@ -193,8 +188,7 @@ void SimNode::close() {
   log_.close();
   if (api_) api_->close();
   database_.reset();
-  long_writes_.reset();
-  gate_.reset();
+  proposer_.reset();
   posted_.clear();  // reads that were refused just now
   reads_.reset();
   api_.reset();
@@ -283,63 +277,6 @@ void SimNode::report(const raft::SnapshotReport& report) {
   if (report.life == life_) driver().report_snapshot(report.to, report.arrived);
 }
 
-void SimNode::propose(Bytes command, std::unique_ptr<replica::WriteCallback> then) {
-  gate_->pass(std::move(command), std::move(then));
-}
-
-void SimNode::propose_now(Bytes command, std::unique_ptr<replica::WriteCallback> then) {
-  if (!runs_) return;
-  driver().propose(std::make_unique<replica::WriteProposal>(std::move(command), std::move(then)));
-}
-
-void SimNode::propose_open(replica::DeferredWrite write, const command::Header& header) {
-  world_.figures.open_entries++;
-  replica::LongWrites::Terms terms{header};
-  if (world_.random.chance(0.2)) {
-    // It may be full from the start, or only at the end.
-    const auto measure = [this] {
-      return replica::Resources{.free_bytes = world_.random.chance(0.3) ? 0 : UINT64_MAX};
-    };
-    terms.disk.emplace(measure, world_.clock, 1, replica::DiskWatch::Rows::kMayGrow);
-  }
-  long_writes_->open(std::move(write), std::move(terms));
-}
-
-void SimNode::cancel_open_write() {
-  // The tellers know no such end of a commit.
-  const auto match = [](raft::Index, BytesView request) {
-    return !command::RequestReader(request).flags().replayed;
-  };
-  if (long_writes_->cancel(match, [](const Status&) {})) world_.figures.cancelled++;
-}
-
-void SimNode::propose_write(replica::DeferredWrite write) {
-  const auto again = [this](replica::DeferredWrite rest) {
-    (rest.deferrals == 0 ? world_.figures.split_batches : world_.figures.deferred)++;
-    propose_write(std::move(rest));
-  };
-  if (write.place && full_)
-    return write.callback->failed({Code::kDiskFull, replica::kOnlyReserveLeft});
-  if (write.deferrals > 0 && world_.random.chance(0.8)) {
-    return propose_open(std::move(write), world_.header());
-  }
-  if (world_.random.chance(0.1)) replica::defer_beyond(world_.random.below(300), write, again);
-  command::Header header = world_.header();
-  if (write.deferrals == 0 && world_.random.chance(0.1)) {
-    // Rows with longer numbers need more than the least of these.
-    header.budget.disk_bytes = 60 + world_.random.below(80);
-    header.is_tentative = true;
-  }
-  if (write.deferrals == 0 && world_.random.chance(0.05))
-    header.first_steps = 1 + world_.random.below(200);
-  if (header.is_tentative || header.first_steps != 0) {
-    write.callback = replica::continue_if_deferred(std::move(write.callback), 0, again);
-  }
-  gate_->pass(write.origin ? command::encode_command(std::move(write.batch), header, *write.origin)
-                           : command::encode_command(std::move(write.batch), header, write.place),
-              std::move(write.callback), write.place);
-}
-
 void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms) {
   execution::Query query;
   {
@@ -373,16 +310,15 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
 void SimNode::change_members(raft::ChangeKind kind, raft::RaftId id) {
   const bool comes = kind != raft::ChangeKind::kRemove;
   const Bytes context = comes ? replica::encode_membership_change({id, sim_member(id)}) : Bytes();
-  driver().propose_change(kind, id, context,
-                          std::make_unique<replica::WriteProposal>(Bytes(), nullptr));
+  proposer_->real().change_members(kind, id, context, ignored_outcome());
 }
 
 void SimNode::scrub(std::uint64_t bytes) {
   const command::ScrubStep step{world_.next_to_scrub, static_cast<std::uint32_t>(bytes)};
-  propose(command::encode_command(step, world_.header()), nullptr);
+  proposer_->real().put(step, ignored_outcome());
 }
 
-void SimNode::put_barrier() { put_barrier(nullptr); }
+void SimNode::put_barrier() { put_barrier(ignored_outcome()); }
 
 bool SimNode::has_nearly_all(raft::RaftId id) const {
   constexpr std::uint64_t kFew = 3;
@@ -394,7 +330,7 @@ void SimNode::confirm(std::vector<std::unique_ptr<raft::Read>> reads) {
 }
 
 void SimNode::put_barrier(std::unique_ptr<replica::WriteCallback> callback) {
-  propose(command::encode_command(Bytes(), world_.header()), std::move(callback));
+  if (runs_) proposer_->write({{}, std::nullopt, std::nullopt, std::move(callback)});
 }
 
 void SimNode::settle() {
@@ -407,9 +343,9 @@ void SimNode::settle() {
   if (world_.now_ms >= next_tick_ms_) {
     next_tick_ms_ = world_.now_ms + kTickMs;
     driver().tick();
-    long_writes_->look();
+    proposer_->real().long_writes().look();
   }
-  if (long_writes_->has_open_write() && random.chance(0.2)) cancel_open_write();
+  if (random.chance(0.1)) proposer_->cancel_open_write();
   // Reads from the log take time.
   if (!log_reads_.empty() && random.chance(0.3)) {
     for (const auto& read : std::exchange(log_reads_, {})) read(driver());

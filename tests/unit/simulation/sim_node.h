@@ -19,19 +19,17 @@
 #include "simulation/sim_database.h"
 #include "simulation/sim_host.h"
 #include "simulation/sim_loader.h"
+#include "simulation/sim_proposer.h"
 #include "storage/execution/query.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/members.h"
-#include "storage/replica/propose/deferred_write.h"
-#include "storage/replica/propose/long_writes.h"
-#include "storage/replica/propose/write_gate.h"
 #include "storage/replica/reads/reads.h"
 
 namespace rqlite::simulation {
 
 // A simulated member with everything below HTTP but its threads: driver, core, log, state machine,
-// reads, write queue, proxy and transactions, on a disk in memory that survives crashes. It runs
-// from start() to its next crash or stop.
+// proposer, reads, write queue, proxy and transactions, on a disk in memory that survives crashes.
+// It runs from start() to its next crash or stop.
 class SimNode final : public raft::Transport, private replica::Reads::Log {
  public:
   // `founded` is its first snapshot: the founding members, or nothing. `world` must outlive it.
@@ -68,12 +66,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   // Events; each takes effect with the next settle(). Precondition: it runs.
   void deliver(const raft::Parcel& parcel) { inbox_.push_back(parcel); }
   void report(const raft::SnapshotReport& report);
-  void propose(Bytes command, std::unique_ptr<replica::WriteCallback> then);
-  // Some entries are tentative, and some batches are split or refused, as on a leader that is short
-  // of disk space. Some requests count as long.
-  void propose_write(replica::DeferredWrite write);
-  // As an open entry, which may be cancelled, or find that the disk is full.
-  void propose_open(replica::DeferredWrite write, const command::Header& header);
+  [[nodiscard]] SimProposer& proposer() { return *proposer_; }
+  [[nodiscard]] raft::Driver& driver();
   // Reads whether the write `seq` is there, which began at `begun_ms` and was acknowledged.
   void read(execution::Level level, std::uint64_t seq, std::uint64_t begun_ms);
   void confirm_read(std::unique_ptr<raft::Read> read) { driver().read(std::move(read)); }
@@ -89,6 +83,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   [[nodiscard]] std::uint64_t life() const { return life_; }
   [[nodiscard]] bool leads() const;
   [[nodiscard]] raft::Core::Status status() const { return driver_->status(); }
+  [[nodiscard]] bool is_majority_full() const { return runs() && driver_->is_majority_full(); }
   [[nodiscard]] const raft::Members& members() const { return driver_->members(); }
   // Whether this leader knows that the member `id` lacks only the last entries, if any.
   [[nodiscard]] bool has_nearly_all(raft::RaftId id) const;
@@ -105,9 +100,6 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   Status open();
   Status open_api();
   void close();
-  raft::Driver& driver();
-  void propose_now(Bytes command, std::unique_ptr<replica::WriteCallback> then);
-  void cancel_open_write();
   void take_in(const raft::Parcel& parcel);
   void round();
   // Tells the API if there is another leader.
@@ -152,8 +144,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::unique_ptr<replica::Reads> reads_;
   raft::SimLog log_;
   std::unique_ptr<raft::Driver> driver_;
-  std::optional<replica::WriteGate> gate_;
-  std::optional<replica::LongWrites> long_writes_;
+  std::unique_ptr<SimProposer> proposer_;
   std::unique_ptr<SimCalls> calls_;
   std::unique_ptr<SimApi> api_;
   std::unique_ptr<SimHost> host_;

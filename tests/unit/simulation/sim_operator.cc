@@ -42,7 +42,12 @@ void SimOperator::act(Random& random) {
   if (random.chance(0.1)) leader->scrub(100 + random.below(3000));
   if (random.chance(0.003)) {
     world_.note("history is erased");
-    leader->propose(command::encode_command(command::HistoryErasure(), world_.header()), nullptr);
+    leader->proposer().real().put(command::HistoryErasure(), ignored_outcome());
+  }
+  if (const std::uint32_t level = leader->database().view().level();
+      level < command::kLevelMax && random.chance(0.005)) {
+    world_.note(fmt::format("the level rises to {}", level + 1));
+    leader->proposer().real().put(command::LevelRaise{level + 1}, ignored_outcome());
   }
   switch_off_removed(*leader);
 }

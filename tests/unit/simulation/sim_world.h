@@ -60,15 +60,14 @@ struct SimWorld {
     std::uint64_t stops = 0;           // that told clients
     std::uint64_t deaths_by_disk = 0;  // crashes during an operation
     std::uint64_t acknowledged = 0;
-    std::uint64_t refused = 0;   // writes that are certainly not stored
-    std::uint64_t unknown = 0;   // writes of which no client knows the outcome
-    std::uint64_t queued = 0;    // writes that went through a queue
-    std::uint64_t repeated = 0;  // writes and batches that were sent again
-    std::uint64_t deferred = 0;  // requests that were long, or whose worst case did not fit
+    std::uint64_t refused = 0;       // writes that are certainly not stored
+    std::uint64_t unknown = 0;       // writes of which no client knows the outcome
+    std::uint64_t queued = 0;        // writes that went through a queue
+    std::uint64_t repeated = 0;      // writes and batches that were sent again
+    std::uint64_t does_not_fit = 0;  // writes, as the leader has found
     std::uint64_t open_entries = 0;
     std::uint64_t runs_ahead = 0;  // that a member has kept while it waited for the next entry
     std::uint64_t cancelled = 0;
-    std::uint64_t split_batches = 0;
     std::uint64_t early_batches = 0;  // before the end of the one before
     std::uint64_t spool_syncs = 0;
     std::uint64_t replayed = 0;  // queued writes that a start found in its spool
@@ -114,19 +113,6 @@ struct SimWorld {
     faults.push_back(fmt::format("{:6} ms: {}", now_ms, fault));
   }
 
-  // For the next proposal.
-  command::Header header() {
-    return {.unix_milliseconds = 1'700'000'000'000 + static_cast<std::int64_t>(now_ms),
-            .seed = checker.proposes(),
-            .level = command::kLevelMax,
-            .budget = {.steps = 10'000'000,
-                       .disk_bytes = 10'000'000,
-                       .memory_bytes = 1'000'000,
-                       .rewritten_bytes = 5'000'000,
-                       .database_bytes = 100'000},
-            .growth = 0};
-  }
-
   Random random;
   std::uint64_t now_ms = 1000;
   FakeClock clock;
@@ -134,7 +120,10 @@ struct SimWorld {
   raft::RaftChecker checker;
   Figures figures;
   std::vector<std::string> faults;
-  std::map<std::uint64_t, Bytes> entries;  // the commands by index
+  std::map<std::uint64_t, Bytes> entries;            // the commands by index
+  std::map<std::uint64_t, raft::Term> open_entries;  // their terms by index
+  // The highest that any leader has received, by member and epoch.
+  std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> answered_below;
   std::map<raft::RaftId, SimNode*> members;
   std::map<std::uint64_t, raft::RaftChecker::Digest> digests;  // of all entries up to an index
   std::map<std::uint64_t, std::string> contents;               // of the database by index

@@ -72,11 +72,10 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["simulated seconds"] += figures.seconds;
     sum["entries"] += figures.entries;
     sum["pauses"] += figures.pauses;
-    sum["deferred"] += figures.deferred;
+    sum["writes that did not fit"] += figures.does_not_fit;
     sum["open entries"] += figures.open_entries;
     sum["runs ahead"] += figures.runs_ahead;
     sum["cancelled"] += figures.cancelled;
-    sum["split batches"] += figures.split_batches;
     sum["early batches"] += figures.early_batches;
     sum["stalls"] += figures.stalls;
     sum["snapshots"] += figures.snapshots;

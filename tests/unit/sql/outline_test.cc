@@ -16,6 +16,14 @@ TEST(OutlineTest, VerbFollowsCommonTableExpressions) {
   EXPECT_EQ(verb_of("WITH a AS ("), Verb::kOther);
 }
 
+TEST(OutlineTest, OnlyDeletesLooksAtEveryStatement) {
+  EXPECT_TRUE(only_deletes("WITH old AS (SELECT 1) DELETE FROM t WHERE a IN old"));
+  EXPECT_TRUE(only_deletes("/* old */ delete FROM t WHERE a = '; INSERT'; SELECT changes()"));
+  EXPECT_TRUE(only_deletes("BEGIN; DROP TABLE t; COMMIT;"));
+  EXPECT_FALSE(only_deletes("DELETE FROM t; UPDATE u SET a = NULL"));
+  EXPECT_FALSE(only_deletes("WITH old AS (SELECT 1) INSERT INTO t SELECT * FROM old"));
+}
+
 TEST(OutlineTest, OnlySelectsLooksAtEveryStatement) {
   EXPECT_TRUE(only_selects("BEGIN; WITH a AS (SELECT 1) SELECT ';DELETE'; VALUES(1); COMMIT"));
   EXPECT_FALSE(only_selects("SELECT 1; WITH a AS (SELECT 1) DELETE FROM t"));

@@ -50,12 +50,5 @@ TEST(StatementsTest, TemporaryObjectsAreRecognized) {
   }
 }
 
-TEST(OnlyDeletesTest, JudgesEachStatement) {
-  EXPECT_TRUE(only_deletes("/* old */ delete FROM t WHERE a = '; INSERT'; SELECT changes()"));
-  EXPECT_TRUE(only_deletes("BEGIN; DROP TABLE t; COMMIT;"));
-  EXPECT_FALSE(only_deletes("DELETE FROM t; UPDATE u SET a = NULL"));
-  EXPECT_FALSE(only_deletes("WITH old AS (SELECT 1) INSERT INTO t SELECT * FROM old"));
-}
-
 }  // namespace
 }  // namespace rqlite::sql

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "cluster/port/cluster.h"
-#include "common/sql/statements.h"
 #include "services/queue/write_queue.h"
 #include "storage/command/request.h"
 #include "storage/replica/database.h"
+#include "storage/replica/propose/write_plan.h"
 
 namespace rqlite::http {
 namespace {
@@ -58,11 +58,7 @@ class QueueWait : public std::enable_shared_from_this<QueueWait> {
 
   bool only_deletes() {
     const std::optional<Bytes> encoded = operation_->statements(node_, pending_->request());
-    if (!encoded || encoded->empty()) return false;
-    for (command::RequestReader reader(command::first_request(*encoded)); reader.next_text();) {
-      if (!sql::only_deletes(reader.sql())) return false;
-    }
-    return true;
+    return encoded && !encoded->empty() && replica::only_deletes(command::first_request(*encoded));
   }
 
   // If the write would have failed with an empty queue too, its client gets that error.

@@ -59,10 +59,11 @@ class Deduplicator {
   [[nodiscard]] bool has_applied(const command::Origin& origin) const {
     return outcomes_.forwarded().find(origin).has_value();
   }
-  // Whether a command with one request is known to repeat a forwarded or queued one.
-  [[nodiscard]] bool has_applied(const command::Command& command) const {
-    if (command.origin) return has_applied(*command.origin);
-    return command.place && outcomes_.admitted_from(*command.place) > 0;
+  // False if admit() will certainly take out the only request of the next entry, `command`.
+  [[nodiscard]] bool may_admit(const command::Command& command) const {
+    if (command.place) return outcomes_.is_next(*command.place);
+    return !command.origin || outcomes_.forwarded().look_up(*command.origin) ==
+                                  dedup::ForwardedWrites::Admission::kNew;
   }
   // Whether the outcome of a request is known by its idempotency key.
   [[nodiscard]] bool has_applied(BytesView request) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/disk_space.h"
 #include "storage/command/command.h"
 #include "storage/raft/members.h"
 #include "storage/replica/members/cluster_view.h"
@@ -17,9 +18,6 @@ namespace {
 // A round ends with the entry that takes it to this size. Its results are all in memory at once,
 // and may be many times larger.
 constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
-
-// A member keeps a run ahead only if its log still has space for the deciding entry.
-constexpr std::uint64_t kBytesForNextEntry = 1 << 20;
 
 constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";
 
@@ -77,7 +75,7 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
   OpenWrite* const leader = proposal == nullptr ? nullptr : proposal->as_open();
   if (leader != nullptr) leader->began(entry.index);
   Result<execution::RunAhead> run = execution::RunAhead();
-  if (!deduplicator_.has_applied(**command)) {
+  if (deduplicator_.may_admit(**command)) {
     const TimePoint began = writer_.clock().now();
     writer_time_.turn_to(WriterTime::Work::kOther, began);
     open_->wal_bytes_before = snapshotter_.wal_bytes_now();
@@ -89,8 +87,9 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
   }
   if (!run.ok()) return {Code::kFailed, name_of_entry(entry) + ": " + run.error().text()};
   if (leader != nullptr) leader->ran(*run);
-  const bool has_free_space =
-      !options_.measure || options_.measure().free_bytes >= kBytesForNextEntry;
+  // The log must still have space for the deciding entry.
+  const bool has_free_space = !options_.measure || options_.measure().free_bytes >=
+                                                       DiskSpace::margin(DiskSpace::Use::kDelete);
   return has_free_space ? Status() : undo_run_ahead();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "common/base/file_system.h"
 #include "common/base/log.h"
@@ -20,7 +21,9 @@ std::uint64_t SpacePolicy::wal_bytes_max() const {
 Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
   const TimePoint now = writer_.clock().now();
   if (measure_ && (now >= measure_at_ || unmeasured_bytes_ > small_wal_bytes_)) measure(now);
-  return snapshotter_.keep_within(wal_bytes_max(), applied);
+  // After a VACUUM, only a checkpoint returns the space, and refused writes never cause one.
+  const bool frees_space = is_disk_full_ && std::exchange(resources_.surplus_bytes, 0) > 0;
+  return snapshotter_.keep_within(frees_space ? 0 : wal_bytes_max(), applied);
 }
 
 void SpacePolicy::measure(TimePoint now) {

@@ -12,7 +12,6 @@
 #include "storage/replica/inbox.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/propose/proposer.h"
-#include "storage/replica/propose/write_proposal.h"
 
 namespace rqlite::replica {
 
@@ -55,15 +54,11 @@ void ClusterMember::found(const std::string& cluster_id,
       });
 }
 
-void ClusterMember::change_members(raft::ChangeKind kind, const MembershipChange& change,
-                                   Done done) {
-  if (parts_.proposer.long_writes().has_open_write()) {
-    return done({Code::kUnavailable, "a long write runs: try again when it has ended"});
-  }
+ClusterMember::Withdraw ClusterMember::change_members(raft::ChangeKind kind,
+                                                      const MembershipChange& change, Done done) {
   Bytes context = kind == raft::ChangeKind::kRemove ? Bytes() : encode_membership_change(change);
-  parts_.consensus.propose_change(
-      kind, change.raft_id, std::move(context),
-      std::make_unique<WriteProposal>(Bytes(), on_done(std::move(done))));
+  return parts_.proposer.change_members(kind, change.raft_id, std::move(context),
+                                        on_done(std::move(done)));
 }
 
 void ClusterMember::raise_level(std::uint32_t level, const std::string& release,

@@ -90,9 +90,12 @@ class ClusterMember {
   [[nodiscard]] bool is_damaged() const { return parts_.damage.is_known(); }
 
   // On the leader, changes the members, one change at a time. `done` is called on a store thread:
-  // ok once the change is applied here; kUnknown if it may still happen.
+  // ok once the change is applied here; kUnknown if it may still happen. The change waits for a
+  // long write. The result withdraws it, and says whether that was in time; `done` is then not
+  // called.
   using Done = std::function<void(const Status&)>;
-  void change_members(raft::ChangeKind kind, const MembershipChange& change, Done done);
+  using Withdraw = std::function<bool()>;
+  Withdraw change_members(raft::ChangeKind kind, const MembershipChange& change, Done done);
   // Proposes a higher level on behalf of `release`, and a secret if the cluster has none.
   void raise_level(std::uint32_t level, const std::string& release,
                    std::unique_ptr<WriteCallback> callback);

@@ -106,17 +106,17 @@ std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallbac
 }
 
 void defer_beyond(std::uint64_t bytes_max, DeferredWrite& write, ProposeAgain again) {
-  if (!write.place || write.batch.size() <= bytes_max) return;
   std::optional<command::Command> whole = command::decode_command(write.batch);
-  CHECK(whole.has_value());
+  CHECK(whole && whole->requests.size() > 1 && !write.origin);
   whole->place = write.place;
   const std::size_t count = whole->requests.size();
+  constexpr std::size_t kFramingBytesMax = 6;
   std::size_t end = 1;
-  for (std::uint64_t bytes = whole->requests.front().size(); end < count; end++) {
-    bytes += whole->requests[end].size();
+  for (std::uint64_t bytes = whole->requests.front().size() + kFramingBytesMax; end + 1 < count;
+       end++) {
+    bytes += whole->requests[end].size() + kFramingBytesMax;
     if (bytes > bytes_max) break;
   }
-  if (end == count) return;
   DeferredWrite first = part_of(*whole, 0, end);
   first.callback =
       followed_by(part_of(*whole, end, count), std::move(write.callback), std::move(again));

@@ -47,8 +47,9 @@ using ProposeAgain = std::function<void(DeferredWrite)>;
 std::unique_ptr<WriteCallback> continue_if_deferred(std::unique_ptr<WriteCallback> callback,
                                                     int deferrals, ProposeAgain again);
 
-// If the batch of a queue has more than `bytes_max`, leaves only its first requests in `write`, at
-// least one. Once they have run, the rest goes to `again`, as if the members had deferred it.
+// Leaves only the first requests in `write`: as many as have `bytes_max`, but at least one, and not
+// all. Once they have run, the rest goes to `again`, as if the members had deferred it.
+// Precondition: it has several requests.
 void defer_beyond(std::uint64_t bytes_max, DeferredWrite& write, ProposeAgain again);
 
 }  // namespace rqlite::replica

@@ -8,32 +8,35 @@
 
 namespace rqlite::replica {
 
-void DiskWatch::look() {
+Status does_not_fit(bool is_disk_full) {
+  const char* const advice =
+      is_disk_full ? ". Enlarge the disk, or delete old rows in small parts" : "";
+  return {Code::kDiskFull, std::string(kDoesNotFit) + advice};
+}
+
+void DiskWatch::poll() {
   least_free_bytes_ = std::min(least_free_bytes_, measure_().free_bytes);
-  look_at_ = clock_->now() + std::chrono::milliseconds(1);
+  poll_at_ = clock_->now() + std::chrono::milliseconds(1);
 }
 
 bool DiskWatch::has_free_space() {
-  if (clock_->now() >= look_at_) look();
-  return least_free_bytes_ >= reserved_bytes_;
+  if (clock_->now() >= poll_at_) poll();
+  return least_free_bytes_ >= terms_.reserved_bytes;
 }
 
-std::optional<std::uint64_t> DiskWatch::spare_bytes(std::uint64_t file_growth) {
+Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
   // The main file needs no more for its new pages, because a snapshot can move the WAL in pieces.
   constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
-  look();
-  const std::uint64_t needed = reserved_bytes_ + std::min(file_growth, kBytesToMoveWal);
-  if (least_free_bytes_ < needed) return std::nullopt;
-  return least_free_bytes_ - needed;
-}
-
-Status DiskWatch::outcome(bool fits, bool adds_rows) const {
-  if (!fits || least_free_bytes_ < reserved_bytes_) {
-    const char* const advice =
-        is_disk_full() ? ". Enlarge the disk, or delete old rows in small parts" : "";
-    return {Code::kDiskFull, std::string(kDoesNotFit) + advice};
+  poll();
+  // Once the write is kept, its captured changes are copied to their queue.
+  const std::uint64_t needed =
+      terms_.reserved_bytes + std::min(run.file_growth, kBytesToMoveWal) + run.captured_bytes;
+  if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget ||
+      least_free_bytes_ < needed) {
+    return does_not_fit(terms_.is_disk_full);
   }
-  return adds_rows && is_disk_full() ? Status(Code::kDiskFull, kOnlyReserveLeft) : Status();
+  if (run.adds_rows && !terms_.may_add_rows) return Status(Code::kDiskFull, kOnlyReserveLeft);
+  return least_free_bytes_ - needed;
 }
 
 }  // namespace rqlite::replica

@@ -2,11 +2,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <utility>
 
 #include "common/base/clock.h"
-#include "common/base/status.h"
+#include "common/base/result.h"
+#include "storage/execution/run_ahead.h"
 #include "storage/replica/propose/resources.h"
 
 namespace rqlite::replica {
@@ -14,43 +14,37 @@ namespace rqlite::replica {
 inline constexpr const char* kDoesNotFit =
     "disk is full: the request needs more space than is free";
 
+// kDiskFull with that text, and on a full disk with the remedy.
+Status does_not_fit(bool is_disk_full);
+
 // Measures whether a request fits on this node's disk, while it runs and can still be undone.
 //
 // Threads: that which runs the request.
 class DiskWatch {
  public:
-  // Whether the request may add more bytes of rows than it removes.
-  enum class Rows : std::uint8_t { kMayGrow, kMustNotGrow };
+  struct Terms {
+    std::uint64_t reserved_bytes = 0;  // which the request must leave free
+    bool is_disk_full = false;
+    bool may_add_rows = true;  // more bytes of them than it removes
+  };
 
-  // `measure` returns the resources as they are at that moment; `clock` must outlive *this. The
-  // request must leave `reserved_bytes` free.
-  DiskWatch(std::function<Resources()> measure, const Clock& clock, std::uint64_t reserved_bytes,
-            Rows rows)
-      : measure_(std::move(measure)),
-        clock_(&clock),
-        reserved_bytes_(reserved_bytes),
-        rows_(rows) {}
+  // `measure` returns the resources as they are at that moment; `clock` must outlive *this.
+  DiskWatch(std::function<Resources()> measure, const Clock& clock, const Terms& terms)
+      : measure_(std::move(measure)), clock_(&clock), terms_(terms) {}
 
   // Whether it has fit so far. Call it often: sorters and journals are gone when the request ends.
   bool has_free_space();
-  // Call at its end, with the bytes by which a checkpoint would extend the main file. Returns how
-  // many are to spare; nullopt: it does not fit.
-  std::optional<std::uint64_t> spare_bytes(std::uint64_t file_growth);
-
-  // Ok, or kDiskFull with the remedy.
-  [[nodiscard]] Status outcome(bool fits, bool adds_rows) const;
-  // Whether no request that adds rows would fit.
-  [[nodiscard]] bool is_disk_full() const { return rows_ == Rows::kMustNotGrow; }
+  // Call at its end. Returns how many bytes are to spare, or kDiskFull.
+  Result<std::uint64_t> spare_bytes(const execution::RunAhead& run);
 
  private:
-  void look();
+  void poll();
 
   std::function<Resources()> measure_;
   const Clock* clock_;
-  std::uint64_t reserved_bytes_;
-  Rows rows_;
+  Terms terms_;
   std::uint64_t least_free_bytes_ = UINT64_MAX;
-  TimePoint look_at_;
+  TimePoint poll_at_;
 };
 
 }  // namespace rqlite::replica

@@ -1,9 +1,9 @@
 #include "storage/replica/propose/long_writes.h"
 
-#include <cstddef>
 #include <tuple>
 #include <vector>
 
+#include "common/base/check.h"
 #include "storage/command/request.h"
 
 namespace rqlite::replica {
@@ -13,22 +13,30 @@ using End = execution::RunAhead::End;
 
 constexpr const char* kGivenUp = "the write was interrupted: nothing is stored";
 
+constexpr std::size_t kLongSqlMax = 64;
+
+// Without its parameters.
+std::size_t hash_of_sql(BytesView request) {
+  std::size_t hash = 0;
+  for (command::RequestReader reader(request); reader.next_text();)
+    hash = 31 * hash + std::hash<BytesView>()(reader.sql());
+  return hash;
+}
+
 // Ok, or why the request does not fit.
 Status fit_of(const execution::RunAhead& run, std::optional<DiskWatch>& disk) {
-  if (!disk) return run.end == End::kDiskFull ? Status(Code::kDiskFull, kDoesNotFit) : Status();
-  const bool fits = run.end == End::kFinished
-                        ? !run.exceeds_disk_budget && disk->spare_bytes(run.file_growth)
-                        : run.end != End::kDiskFull;
-  return disk->outcome(fits, run.adds_rows);
+  if (disk) return disk->spare_bytes(run).status();
+  return run.end == End::kDiskFull ? does_not_fit(false) : Status();
 }
 
 }  // namespace
 
 // One open entry of a write.
 struct LongWrites::Attempt {
-  // Its disk watch, and the deadline, belong to the thread that applies entries.
-  Terms terms;
+  const WritePlan plan;
   const bool is_limited;  // to the statements that have finished in an earlier attempt
+  // These two belong to the thread that applies entries.
+  std::optional<DiskWatch> disk = std::nullopt;
   TimePoint deadline = TimePoint::max();
   std::atomic<raft::Index> index{raft::Index()};
   // Before that, a refusal could overtake the entry.
@@ -62,13 +70,12 @@ class LongWrites::OpenEntry final : public WriteCallback, private OpenWrite {
  private:
   void began(raft::Index index) override {
     attempt_->index = index;
-    const Nanos timeout = attempt_->terms.timeout;
+    const Nanos timeout = attempt_->plan.time_limit;
     if (timeout > Nanos(0)) attempt_->deadline = later(owner_.parts_.clock.now(), timeout);
   }
   bool goes_on() override {
     Attempt& attempt = *attempt_;
-    if (attempt.is_decided || (attempt.terms.disk && !attempt.terms.disk->has_free_space()))
-      return false;
+    if (attempt.is_decided || (attempt.disk && !attempt.disk->has_free_space())) return false;
     return attempt.deadline == TimePoint::max() || owner_.parts_.clock.now() < attempt.deadline;
   }
   void ran(const execution::RunAhead& run) override { owner_.ran(attempt_, run); }
@@ -82,24 +89,44 @@ LongWrites::~LongWrites() {
   if (undecided_) std::ignore = undecided_->held.hold.release();
 }
 
-void LongWrites::open(DeferredWrite write, Terms terms, WriteGate::Hold hold) {
-  if (hold) return propose({std::move(write), std::move(hold)}, std::move(terms), std::nullopt);
+void LongWrites::open(DeferredWrite write, WritePlan plan, WriteGate::Hold hold) {
+  CHECK(plan.header.is_open && command::has_open_entries(plan.header.level));
+  if (hold) return propose({std::move(write), std::move(hold)}, std::move(plan), std::nullopt);
   parts_.gate.take_turn(
-      [this, write = std::move(write), terms = std::move(terms)](WriteGate::Hold turn) mutable {
-        propose({std::move(write), std::move(turn)}, std::move(terms), std::nullopt);
+      [this, write = std::move(write), plan = std::move(plan)](WriteGate::Hold turn) mutable {
+        propose({std::move(write), std::move(turn)}, std::move(plan), std::nullopt);
       });
 }
 
-void LongWrites::propose(Held held, Terms terms, std::optional<std::size_t> runs_max) {
-  terms.header.is_open = true;
+bool LongWrites::was_long(BytesView request) {
+  if (!knows_long_sql_) return false;
+  const std::size_t hash = hash_of_sql(request);
+  MutexLock lock(mutex_);
+  const bool is_known = std::erase(long_sql_, hash) > 0;
+  knows_long_sql_ = !long_sql_.empty();
+  return is_known;
+}
+
+void LongWrites::note_long(BytesView request) {
+  const std::size_t hash = hash_of_sql(request);
+  MutexLock lock(mutex_);
+  if (long_sql_.size() == kLongSqlMax) long_sql_.pop_front();
+  long_sql_.push_back(hash);
+  knows_long_sql_ = true;
+}
+
+void LongWrites::propose(Held held, WritePlan plan, std::optional<std::size_t> runs_max) {
+  CHECK(held.hold != nullptr);
   const Bytes& batch = held.write.batch;
   Bytes command =
-      held.write.encode(runs_max ? command::limited_to(batch, *runs_max) : batch, terms.header);
+      held.write.encode(runs_max ? command::limited_to(batch, *runs_max) : batch, plan.header);
   // Without a statement to run, it cannot be too slow.
-  if (runs_max == 0) terms.timeout = {};
-  const std::shared_ptr<Attempt> attempt(new Attempt{std::move(terms), runs_max.has_value()});
+  if (runs_max == 0) plan.time_limit = {};
+  const std::shared_ptr<Attempt> attempt(new Attempt{std::move(plan), runs_max.has_value()});
+  if (attempt->plan.disk) attempt->disk.emplace(parts_.measure, parts_.clock, *attempt->plan.disk);
   {
     MutexLock lock(mutex_);
+    CHECK(undecided_ == nullptr);
     attempt->held = std::move(held);
     undecided_ = attempt;
   }
@@ -116,12 +143,13 @@ std::optional<LongWrites::Held> LongWrites::decide(Attempt& attempt) {
 void LongWrites::ran(const std::shared_ptr<Attempt>& attempt, const execution::RunAhead& run) {
   std::optional<Held> held = decide(*attempt);
   if (!held) return;
-  Terms& terms = attempt->terms;
-  if (const Status fit = fit_of(run, terms.disk); !fit.ok()) {
+  if (run.end == End::kNotRun) return keep(attempt, *std::move(held));
+  if (run.steps > attempt->plan.long_from_steps)
+    note_long(command::first_request(held->write.batch));
+  if (const Status fit = fit_of(run, attempt->disk); !fit.ok()) {
     // A queue would send it again and again, although its other requests may fit.
-    const bool fails_alone = held->write.place && !(terms.disk && terms.disk->is_disk_full());
-    return fails_alone ? refuse(*attempt, *std::move(held), kDoesNotFit)
-                       : give_up(*std::move(held), fit);
+    return held->write.place ? refuse(*attempt, *std::move(held), fit.text())
+                             : give_up(*std::move(held), fit);
   }
   if (run.end == End::kFinished) return keep(attempt, *std::move(held));
   // A refusal would make a dead letter of an acknowledged write that another attempt may store.
@@ -134,8 +162,8 @@ void LongWrites::ran(const std::shared_ptr<Attempt>& attempt, const execution::R
   if (parts_.clock.now() < attempt->deadline) {
     return give_up(*std::move(held), {Code::kUnavailable, kGivenUp});
   }
-  Terms again = terms;
-  again.timeout *= 2;  // the statements may have needed nearly all of it
+  WritePlan again = attempt->plan;
+  again.time_limit *= 2;  // the statements may have needed nearly all of it
   again.header.seed = parts_.make_header().seed;
   propose(*std::move(held), std::move(again), attempt->is_limited ? 0 : run.statements);
 }
@@ -143,7 +171,7 @@ void LongWrites::ran(const std::shared_ptr<Attempt>& attempt, const execution::R
 command::Header LongWrites::next_header(const Attempt& attempt) const {
   command::Header header = parts_.make_header();
   // The writes that wait at the gate have their times already.
-  header.unix_milliseconds = attempt.terms.header.unix_milliseconds;
+  header.unix_milliseconds = attempt.plan.header.unix_milliseconds;
   return header;
 }
 
@@ -220,11 +248,6 @@ bool LongWrites::cancel(const Match& match, UniqueFunction<void(const Status&)> 
   });
   refuse(*attempt, *std::move(held), kCancelled);
   return true;
-}
-
-bool LongWrites::has_open_write() {
-  MutexLock lock(mutex_);
-  return undecided_ != nullptr;
 }
 
 void LongWrites::look() {

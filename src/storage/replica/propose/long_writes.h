@@ -1,6 +1,8 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,8 +18,8 @@
 #include "storage/execution/run_ahead.h"
 #include "storage/raft/types.h"
 #include "storage/replica/propose/deferred_write.h"
-#include "storage/replica/propose/disk_watch.h"
 #include "storage/replica/propose/write_gate.h"
+#include "storage/replica/propose/write_plan.h"
 
 namespace rqlite::replica {
 
@@ -43,28 +45,24 @@ class LongWrites {
     WriteGate::Destination propose_now;  // past the gate
     std::function<command::Header()> make_header;
     std::function<Status()> leads;  // as in ClusterView
+    std::function<Resources()> measure;
     const Clock& clock;
-  };
-  struct Terms {
-    command::Header header;                        // with the request's budget
-    Nanos timeout{0};                              // of its running time; 0: none
-    std::optional<DiskWatch> disk = std::nullopt;  // if space is short
   };
 
   explicit LongWrites(Parts parts) : parts_(std::move(parts)) {}
   ~LongWrites();
 
   // Proposes the only request of `write` as an open entry: at once with a `hold`, else in its turn.
-  void open(DeferredWrite write, Terms terms, WriteGate::Hold hold = nullptr) EXCLUDES(mutex_);
+  void open(DeferredWrite write, WritePlan plan, WriteGate::Hold hold = nullptr) EXCLUDES(mutex_);
+  // Whether a request with the same SQL was long when it last ran. Says so once for each such run,
+  // so that a rare long run does not open thousands of short ones.
+  bool was_long(BytesView request) EXCLUDES(mutex_);
 
   // `index` is 0 until the request runs.
   using Match = std::function<bool(raft::Index index, BytesView request)>;
   // Cancels the open write if it matches, and calls `done` once its refusal is applied. Returns
   // false, and does not call `done`, if none matches.
   bool cancel(const Match& match, UniqueFunction<void(const Status&)> done) EXCLUDES(mutex_);
-
-  // Whether any entry that does not pass the gate would drop a write.
-  [[nodiscard]] bool has_open_write() EXCLUDES(mutex_);
 
   // Call it several times a second.
   void look() EXCLUDES(mutex_);
@@ -79,11 +77,12 @@ class LongWrites {
   };
 
   // With `runs_max`, only so many statements run.
-  void propose(Held held, Terms terms, std::optional<std::size_t> runs_max) EXCLUDES(mutex_);
+  void propose(Held held, WritePlan plan, std::optional<std::size_t> runs_max) EXCLUDES(mutex_);
   // Lets the caller decide about the attempt; nullopt if another thread has done so.
   std::optional<Held> decide(Attempt& attempt) EXCLUDES(mutex_);
   void ran(const std::shared_ptr<Attempt>& attempt, const execution::RunAhead& run)
       EXCLUDES(mutex_);
+  void note_long(BytesView request) EXCLUDES(mutex_);
   void keep(const std::shared_ptr<Attempt>& attempt, Held held) EXCLUDES(mutex_);
   void refuse(const Attempt& attempt, Held held, BytesView why);
   void give_up(Held held, const Status& why);
@@ -101,6 +100,8 @@ class LongWrites {
 
   Mutex mutex_;
   std::shared_ptr<Attempt> undecided_ GUARDED_BY(mutex_);
+  std::deque<std::size_t> long_sql_ GUARDED_BY(mutex_);  // hashes, the latest last
+  std::atomic<bool> knows_long_sql_{false};
 };
 
 }  // namespace rqlite::replica

@@ -15,23 +15,24 @@
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "storage/command/command.h"
-#include "storage/replica/apply/apply_thread.h"
-#include "storage/replica/consensus.h"
+#include "storage/raft/types.h"
+#include "storage/replica/apply/applier.h"
 #include "storage/replica/members/cluster_view.h"
 #include "storage/replica/propose/deferred_write.h"
+#include "storage/replica/propose/forwarded_origins.h"
 #include "storage/replica/propose/long_writes.h"
-#include "storage/replica/propose/preflight_check.h"
+#include "storage/replica/propose/older_levels.h"
 #include "storage/replica/propose/replacer.h"
 #include "storage/replica/propose/resources.h"
 #include "storage/replica/propose/write_gate.h"
+#include "storage/replica/propose/write_plan.h"
 #include "storage/replica/write.h"
 
 namespace rqlite::replica {
 
-class Machine;
-
 // Proposes writes as commands for the log, with the time, the random seed and the budget that all
-// replicas use to execute them. Database documents the methods' guarantees.
+// replicas use to execute them. plan_write() decides how, and this class carries that out. Database
+// documents the methods' guarantees.
 //
 // Thread-safe; nothing blocks.
 class Proposer final : public Replacer::Log {
@@ -39,10 +40,27 @@ class Proposer final : public Replacer::Log {
   // See Store::Options::time_limit_of. May be null.
   using TimeLimitOf = std::function<Nanos(std::string_view user)>;
 
-  // All must outlive *this. `foreign_keys`: whether this node enforces foreign keys as the leader.
-  // `measure` is called from any thread: ten times a second, and when the database has grown much.
-  Proposer(Consensus& consensus, ApplyThread& apply_thread, Machine& machine, ClusterView& view,
-           std::function<Resources()> measure, TimeLimitOf time_limit_of, const Clock& clock,
+  // The rest of the node. Thread-safe; nothing blocks.
+  class Log {
+   public:
+    virtual ~Log() = default;
+    virtual void propose(Bytes command, std::unique_ptr<WriteCallback> callback) = 0;
+    // The change follows all earlier proposals. `hold` ends once it has its place in the log.
+    virtual void propose_change(raft::ChangeKind kind, raft::RaftId id, Bytes context,
+                                std::unique_ptr<WriteCallback> callback, WriteGate::Hold hold) = 0;
+    // These two as in Applier.
+    virtual void run_between(Applier::Job job) = 0;
+    [[nodiscard]] virtual Status stalled() = 0;
+    // Called ten times a second, when the database has grown much, and while a write is measured.
+    [[nodiscard]] virtual Resources measure() = 0;
+    // Two figures of measure() that change more often, and cost no system call.
+    [[nodiscard]] virtual std::int64_t growth() = 0;
+    [[nodiscard]] virtual bool is_majority_full() = 0;
+  };
+
+  // The references must outlive *this, and *this the callbacks that `log` gets. `foreign_keys`:
+  // whether this node enforces foreign keys as the leader.
+  Proposer(Log& log, ClusterView& view, TimeLimitOf time_limit_of, const Clock& clock,
            bool foreign_keys);
 
   void write(Bytes batch, const std::optional<command::StreamPlace>& place,
@@ -61,18 +79,15 @@ class Proposer final : public Replacer::Log {
   // A step of a scrub.
   void put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback);
   void put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback);
+  // Waits for a long write, which the change would interrupt. See ClusterMember::change_members().
+  std::function<bool()> change_members(raft::ChangeKind kind, raft::RaftId id, Bytes context,
+                                       std::unique_ptr<WriteCallback> callback);
 
   [[nodiscard]] LongWrites& long_writes() { return long_writes_; }
   [[nodiscard]] Nanos time_limit_of(command::UserView user, Nanos timeout) const;
 
   // Why nothing can be written now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
   [[nodiscard]] Status may_write();
-
-  // Whether this node, or the majority that it leads, has only its reserve left; see Resources.
-  // Batches of queues are then refused, and so is any other write whose preflight adds rows.
-  [[nodiscard]] bool is_disk_full(const Resources& resources) const {
-    return resources.is_disk_full() || consensus_.is_majority_full();
-  }
 
   // Commands handed to consensus, and their bytes.
   [[nodiscard]] std::uint64_t proposed() const { return proposed_; }
@@ -84,38 +99,24 @@ class Proposer final : public Replacer::Log {
     Nanos timeout{0};                       // as in WriteOptions
     TimePoint deadline = TimePoint::max();  // of its statements, below level 6
     WriteGate::Hold hold = nullptr;         // which lets it pass, and ends with it
+    bool was_long = false;                  // as in WriteFacts
   };
 
+  // Measures them at most every Resources::kMeasureEvery.
   [[nodiscard]] Resources resources() EXCLUDES(mutex_);
   [[nodiscard]] command::Header make_header() EXCLUDES(mutex_);
-  // With the budget for a batch of requests.
-  [[nodiscard]] command::Header make_header(const Resources& resources, const Write& write);
-  // With the limit of its user, unless it is a batch of a queue.
-  [[nodiscard]] Nanos time_limit_of(const Write& write, Nanos timeout) const;
-  void submit(Write write);
-  // Leaves as much of a queue's batch in `write` as the disk can take at once.
-  void limit_batch(Write& write, const Resources& resources);
+  [[nodiscard]] WriteFacts facts_of(Write& write, const Resources& resources);
+  // Plans the write, and carries the plan out. `machine` is null unless this is called between two
+  // apply rounds.
+  void submit(Write write, Machine* machine = nullptr);
+  void submit_between_rounds(Write write);
   [[nodiscard]] ProposeAgain propose_again(Nanos timeout);
-  // Proposes the write after the current batch, and after its preflights.
-  void submit_later(Write write);
-  void submit_between_batches(Machine& machine, Write write);
-  // Has its only request proposed as an open entry.
-  void open(Write write, const Resources& resources);
-  // The preflights of a write, between two batches. They may change it and its header. If they
-  // fail, so does it.
-  Status preflight(Machine& machine, command::Header& header, const Resources& resources,
-                   Write& write);
-  // Below level 6, where nothing can stop an entry.
-  Status leave_out_what_is_slow(Machine& machine, command::Header header, Write& write);
   void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
   void propose_now(Bytes command, std::unique_ptr<WriteCallback> callback);
 
-  Consensus& consensus_;
-  ApplyThread& apply_thread_;
-  Machine& machine_;  // only for its extent(), except between two batches
+  Log& log_;
   ClusterView& view_;
-  const std::function<Resources()> measure_;
   const TimeLimitOf time_limit_of_;
   const Clock& clock_;
 
@@ -124,11 +125,13 @@ class Proposer final : public Replacer::Log {
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
 
-  PreflightCheck preflight_check_{measure_};  // used between two batches
+  ForwardedOrigins origins_;  // before all that holds callbacks
+  const std::function<Resources()> measure_ = [this] { return log_.measure(); };
+  const std::function<Status()> leads_ = [this] { return view_.leads(); };
+  Preflight preflight_{measure_, leads_, clock_};  // used between two apply rounds
   WriteGate gate_{std::bind_front(&Proposer::propose_now, this)};
   LongWrites long_writes_{{gate_, std::bind_front(&Proposer::propose_now, this),
-                           [this] { return make_header(); }, [this] { return view_.leads(); },
-                           clock_}};
+                           [this] { return make_header(); }, leads_, measure_, clock_}};
 
   Mutex mutex_;
   Resources resources_ GUARDED_BY(mutex_);

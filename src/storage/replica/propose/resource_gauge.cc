@@ -1,6 +1,7 @@
 #include "storage/replica/propose/resource_gauge.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -12,21 +13,22 @@
 namespace rqlite::replica {
 
 ResourceGauge::ResourceGauge(FileSystem& files, const snapshot::DatabaseFiles& paths,
-                             Nanos write_timeout, std::function<std::uint64_t()> memory_bytes)
+                             const Clock& clock, Options options)
     : files_(files),
       paths_(paths),
       disk_(files, paths.directory),
-      write_timeout_(write_timeout),
-      memory_bytes_(std::move(memory_bytes)) {
+      clock_(clock),
+      options_(std::move(options)) {
   if (const Result<FileStamp> stamp = files_.stamp(paths_.directory); stamp.ok())
     device_ = stamp->device;
   file_bytes_max_ = file_size_limit(paths_.scratch(), disk_.free_bytes());
 }
 
-Resources ResourceGauge::measure(Machine& machine) const {
-  Resources now{.write_timeout = write_timeout_,
+Resources ResourceGauge::measure(Machine& machine) {
+  Resources now{.write_timeout = options_.write_timeout,
                 .steps_per_second = sqlite::steps_per_second(),
-                .memory_bytes = memory_bytes_ ? memory_bytes_() : 0};
+                .memory_bytes = options_.memory_bytes ? options_.memory_bytes() : 0,
+                .captures_changes = options_.captures_changes};
   const Machine::Extent applied = machine.extent();
   const auto size_of = [this](const std::string& path) -> std::uint64_t {
     const Result<FileStamp> stamp = files_.stamp(path);
@@ -40,11 +42,19 @@ Resources ResourceGauge::measure(Machine& machine) const {
   now.wal_bytes = std::min(wal_bytes, applied.wal_bytes);
   now.later_wal_bytes = wal_bytes - now.wal_bytes;
   now.unsaved_bytes = applied.database_bytes - std::min(applied.database_bytes, main_bytes);
+  if (applied.database_bytes != 0)
+    now.surplus_bytes = main_bytes - std::min(main_bytes, applied.database_bytes);
   now.free_bytes = disk_.free_bytes();
   DiskSpace::set_database(device_, now.database_bytes);
-  if (file_bytes_max_ != UINT64_MAX) {
-    now.free_bytes =
-        std::min(now.free_bytes, file_bytes_max_ - std::min(file_bytes_max_, now.database_bytes));
+  const std::uint64_t limit = file_bytes_max_;
+  if (limit == UINT64_MAX) return now;
+  const std::uint64_t enough = now.database_bytes + std::min(now.free_bytes, UINT64_MAX / 2);
+  now.free_bytes = std::min(now.free_bytes, limit - std::min(limit, now.database_bytes));
+  // The operator may have lifted the limit.
+  if (limit < enough && now.is_short_of_space() &&
+      clock_.now() >= limit_found_at_.load() + std::chrono::seconds(1)) {
+    limit_found_at_ = clock_.now();
+    file_bytes_max_ = file_size_limit(paths_.scratch(), enough);
   }
   return now;
 }

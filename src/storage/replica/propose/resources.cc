@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "storage/command/level.h"
+
 namespace rqlite::replica {
 namespace {
 
@@ -11,8 +13,9 @@ namespace {
 constexpr std::uint64_t kStepsPerDatabaseByte = 16;
 constexpr std::uint64_t kStepsPerRequestByte = 64;
 
-// If the disk is full, a small write waits for space.
-constexpr std::uint64_t kDiskBytesMin = 1 << 20;
+// The least budget of such a request exceeds the free space only on a disk that is full for all.
+// Its entry then waits for space, or makes the leader step down.
+constexpr std::size_t kSmallRequestBytes = 768 << 10;
 constexpr std::uint64_t kDiskBytesPerRequestByte = sqlite::Budget::kDiskBytesPerRequestByte;
 // A parameter, a value made from it, and the row.
 constexpr std::uint64_t kMemoryPerRequestByte = 3;
@@ -29,12 +32,18 @@ std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
   return static_cast<std::uint64_t>(std::min(in_time, 1e18)) + kStepsPerRequestByte * batch_bytes;
 }
 
-std::uint64_t Resources::first_steps(Nanos timeout, std::size_t batch_bytes) const {
-  // Typically 0.1 to 0.5 s.
-  constexpr std::uint64_t kSteps = 25'000'000;
+std::uint64_t Resources::first_steps(std::uint32_t level, Nanos timeout,
+                                     std::size_t batch_bytes) const {
+  // A million take 4 to 20 ms, which a long write spends in vain. At level 6, the same writes are
+  // long whichever release leads.
+  const std::uint64_t least = command::has_strict_first_attempts(level) ? 1'000'000 : 25'000'000;
   // Steps that read from the disk are so much slower than quick ones.
   constexpr int kSlowness = 16;
-  const std::uint64_t steps = kSteps + kStepsPerRequestByte * batch_bytes;
+  // One step deletes up to 128 bytes. Their JSON may be twice as large, and is written twice.
+  constexpr std::uint64_t kCapturedBytesPerStep = 512;
+  std::uint64_t steps = least + kStepsPerRequestByte * batch_bytes;
+  if (captures_changes && is_short_of_space(batch_bytes))
+    steps = std::clamp<std::uint64_t>(free_bytes / kCapturedBytesPerStep, 1, steps);
   if (timeout <= Nanos(0)) return steps;
   // Without an allowance for its bytes, because no first attempt looks at the clock.
   return std::clamp<std::uint64_t>(steps_for(timeout / kSlowness, 0), 1, steps);
@@ -57,8 +66,7 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
       usable -= std::min(usable, database_bytes);
     }
     // The last tenth is for the log, and for what the count leaves out.
-    budget.disk_bytes =
-        std::max(usable / 10 * 9, kDiskBytesMin + kDiskBytesPerRequestByte * batch_bytes);
+    budget.disk_bytes = std::max(usable / 10 * 9, least_disk_budget(batch_bytes));
     budget.database_bytes = std::max<std::uint64_t>(database_bytes, 1);
   }
   if (memory_bytes != 0) {
@@ -72,6 +80,16 @@ bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The batch takes space in the log, and has a budget in any case.
   return free_bytes < kAmpleCopies * database_bytes + DiskSpace::kReserveBytesMin +
                           (1 + kDiskBytesPerRequestByte) * batch_bytes;
+}
+
+bool Resources::is_large(std::size_t batch_bytes) const {
+  return batch_bytes > kSmallRequestBytes &&
+         least_disk_budget(batch_bytes) + batch_bytes > free_bytes;
+}
+
+bool Resources::log_can_take(std::size_t batch_bytes) const {
+  // Rows take at least half the bytes of their SQL, as a blob does in hexadecimal.
+  return batch_bytes <= kSmallRequestBytes || batch_bytes + batch_bytes / 2 <= free_bytes;
 }
 
 std::uint64_t Resources::usable_bytes() const {

@@ -11,6 +11,12 @@
 
 namespace rqlite::replica {
 
+// The disk space that a batch of `batch_bytes` may always take, even if less is free.
+constexpr std::uint64_t least_disk_budget(std::size_t batch_bytes) {
+  // If the disk is full, a small write waits for space.
+  return (1 << 20) + sqlite::Budget::kDiskBytesPerRequestByte * batch_bytes;
+}
+
 // What a node has for applying writes. The leader derives the budget of each entry from its own.
 struct Resources {
   static constexpr std::chrono::milliseconds kMeasureEvery{100};
@@ -27,16 +33,24 @@ struct Resources {
   std::uint64_t later_wal_bytes = 0;  // of the WAL's file, beyond that batch
   std::uint64_t unsaved_bytes = 0;    // by which the database exceeds its main file
   std::uint64_t free_page_bytes = 0;
+  std::uint64_t surplus_bytes = 0;  // by which a checkpoint would shrink the main file
+  bool captures_changes = false;
+  bool is_majority_full = false;  // the leader's entries need a member whose disk is full
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;
   // The steps that a request of such a batch can make in `time`, if they are quick.
   [[nodiscard]] std::uint64_t steps_for(Nanos time, std::size_t batch_bytes) const;
   // See command::Header::first_steps. They end well before `timeout`; 0: there is none.
-  [[nodiscard]] std::uint64_t first_steps(Nanos timeout, std::size_t batch_bytes) const;
+  [[nodiscard]] std::uint64_t first_steps(std::uint32_t level, Nanos timeout,
+                                          std::size_t batch_bytes) const;
 
   // Whether a request that writes all pages again might not fit. Its budget then estimates them.
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;
+  // Whether the least budget of such a batch is more than the disk has.
+  [[nodiscard]] bool is_large(std::size_t batch_bytes) const;
+  // If not, the entry alone would take the space that its rows need.
+  [[nodiscard]] bool log_can_take(std::size_t batch_bytes) const;
   // Whether the operator should hear of it: a VACUUM or the rebuild of a large table may not fit.
   [[nodiscard]] bool is_space_low() const { return free_bytes < bytes_for_vacuum(); }
   // While space is short, a member begins no batch with a larger WAL than this, and adds no entry
@@ -49,6 +63,8 @@ struct Resources {
   // Whether only the reserve is left. Free pages count as space for rows, so the node continues
   // after a DELETE although no file shrinks.
   [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
+  // Whether the leader must refuse new rows, and the batches of queues.
+  [[nodiscard]] bool takes_no_rows() const { return is_disk_full() || is_majority_full; }
   // The most of a queue's batch that one entry may have. Members let each request store what it
   // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
   [[nodiscard]] std::uint64_t batch_bytes_max() const;

@@ -1,6 +1,7 @@
 #include "storage/replica/propose/write_gate.h"
 
 #include <algorithm>
+#include <new>
 
 namespace rqlite::replica {
 
@@ -51,11 +52,33 @@ bool WriteGate::closes() {
   return passing_ == 0 && !waiting_.empty() && !std::exchange(is_closed_, true);
 }
 
+void WriteGate::release() {
+  {
+    MutexLock lock(mutex_);
+    if (std::exchange(is_giving_turn_, false)) return;
+  }
+  open();
+}
+
 void WriteGate::open() {
   while (std::optional<Waiting> next = take_next()) {
-    if (next->turn) return next->turn(Hold(this));
-    destination_(std::move(next->command), std::move(next->callback));
+    if (!next->turn) {
+      destination_(std::move(next->command), std::move(next->callback));
+      continue;
+    }
+    try {
+      next->turn(Hold(this));
+    } catch (const std::bad_alloc&) {
+      if (!is_still_held()) open();
+      throw;
+    }
+    if (is_still_held()) return;
   }
+}
+
+bool WriteGate::is_still_held() {
+  MutexLock lock(mutex_);
+  return std::exchange(is_giving_turn_, false);
 }
 
 std::optional<WriteGate::Waiting> WriteGate::take_next() {
@@ -64,6 +87,7 @@ std::optional<WriteGate::Waiting> WriteGate::take_next() {
   if (!is_closed_) return std::nullopt;
   Waiting next = std::move(waiting_.front());
   waiting_.pop_front();
+  is_giving_turn_ = static_cast<bool>(next.turn);
   return next;
 }
 

@@ -15,13 +15,13 @@
 
 namespace rqlite::replica {
 
-// Passes commands on, except while an undo or a long write holds it. Commands and holders stay
-// in order.
+// Passes commands on, except while an undo, a long write or a change of members holds it. Commands
+// and holders stay in order.
 //
 // Thread-safe; nothing blocks.
 class WriteGate {
   struct Opener {
-    void operator()(WriteGate* gate) const { gate->open(); }
+    void operator()(WriteGate* gate) const { gate->release(); }
   };
 
  public:
@@ -56,7 +56,10 @@ class WriteGate {
   void leave() EXCLUDES(mutex_);
   // Whether the caller has closed the gate for those who wait, and must call open().
   bool closes() REQUIRES(mutex_);
+  void release() EXCLUDES(mutex_);
   void open() EXCLUDES(mutex_);
+  // Call after a turn has returned.
+  bool is_still_held() EXCLUDES(mutex_);
   // Opens the gate if no command or holder waits.
   std::optional<Waiting> take_next() EXCLUDES(mutex_);
 
@@ -64,6 +67,9 @@ class WriteGate {
 
   Mutex mutex_;
   bool is_closed_ GUARDED_BY(mutex_) = false;
+  // A turn is being called, and has its hold. If it ends that at once, its caller goes on with the
+  // next: thousands of writes that fail in a row must not nest.
+  bool is_giving_turn_ GUARDED_BY(mutex_) = false;
   // Calls of the destination, which run without the lock.
   std::size_t passing_ GUARDED_BY(mutex_) = 0;
   std::deque<Waiting> waiting_ GUARDED_BY(mutex_);

@@ -1,0 +1,93 @@
+#include "storage/replica/propose/write_plan.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "common/sql/outline.h"
+#include "storage/command/level.h"
+#include "storage/command/request.h"
+#include "storage/replica/propose/older_levels.h"
+#include "storage/replica/write.h"
+
+namespace rqlite::replica {
+namespace {
+
+using Step = WritePlan::Step;
+
+// A shorter one is over before any request can begin.
+constexpr std::chrono::microseconds kTimeoutMin{1};
+
+WritePlan refused(Status why) { return {.step = Step::kRefuse, .why = std::move(why)}; }
+
+WritePlan split_at(std::uint64_t bytes) { return {.step = Step::kSplit, .part_bytes_max = bytes}; }
+
+// A write needs an open entry if it may have to be stopped, or if only its real run can show
+// whether it fits. A deferral would end a hold of the gate.
+bool must_open(const Resources& resources, const WriteFacts& write) {
+  return write.deferrals > 0 || write.was_long || write.holds_gate || resources.takes_no_rows() ||
+         resources.is_large(write.bytes);
+}
+
+}  // namespace
+
+WritePlan plan_write(const command::Header& header, const Resources& resources,
+                     const WriteFacts& write) {
+  WritePlan plan{.header = header};
+  if (write.bytes == 0) return plan;
+  if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
+  const bool is_full = resources.takes_no_rows();
+  if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
+  if (write.has_one_request && !resources.log_can_take(write.bytes)) {
+    return {.step = write.is_queued ? Step::kRefuseInLog : Step::kRefuse,
+            .header = header,
+            .why = does_not_fit(is_full)};
+  }
+  if (write.is_queued && !write.has_one_request && command::has_tentative_entries(header.level) &&
+      write.bytes > resources.batch_bytes_max()) {
+    return split_at(resources.batch_bytes_max());
+  }
+  if (command::has_budgets(header.level)) {
+    plan.header.budget = resources.budget_for(write.bytes);
+    if (plan.header.budget.disk_bytes != 0) plan.header.growth = resources.growth;
+  }
+  if (!command::has_open_entries(header.level))
+    return plan_below_level_six(std::move(plan), resources, write);
+
+  const bool is_short = resources.is_short_of_space(write.bytes);
+  const Nanos time_limit = lower_limit(write.timeout, write.user_limit);
+  // The requests of a queue's batch may have different users.
+  const std::uint64_t first_steps =
+      resources.first_steps(header.level, write.is_queued ? Nanos(0) : time_limit, write.bytes);
+  if (!must_open(resources, write)) {
+    plan.header.is_tentative = is_short;
+    plan.header.first_steps = first_steps;
+    return plan;
+  }
+  if (!write.has_one_request) return split_at(0);
+  plan.step = Step::kOpen;
+  plan.header.is_open = true;
+  plan.time_limit = time_limit;
+  plan.long_from_steps = first_steps;
+  // No budget counts captured changes.
+  if (is_full || is_short || resources.captures_changes) {
+    plan.header.budget = plan.header.budget.for_measuring();
+    // A member may begin it with a WAL of this size.
+    plan.disk = {resources.wal_bytes_max(), is_full, !is_full || write.only_deletes};
+  }
+  return plan;
+}
+
+Nanos lower_limit(Nanos one, Nanos other) {
+  if (other <= Nanos(0)) return one;
+  return one > Nanos(0) ? std::min(one, other) : other;
+}
+
+bool only_deletes(BytesView request) {
+  for (command::RequestReader reader(request); reader.next_text();) {
+    if (!sql::only_deletes(reader.sql())) return false;
+  }
+  return true;
+}
+
+}  // namespace rqlite::replica

@@ -1,0 +1,177 @@
+#include "storage/replica/propose/write_plan.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "storage/command/level.h"
+
+namespace rqlite::replica {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::uint64_t kMega = 1'000'000;
+
+constexpr Resources disk_with(std::uint64_t free_megabytes) {
+  return {.write_timeout = 10min,
+          .steps_per_second = 160 * kMega,
+          .free_bytes = free_megabytes * kMega,
+          .database_bytes = 100 * kMega};
+}
+constexpr Resources kAmpleDisk = disk_with(10'000);
+constexpr Resources kShortDisk = disk_with(130);
+constexpr Resources kFullDisk = disk_with(10);
+
+constexpr Resources having(Resources node, bool Resources::* flag) {
+  node.*flag = true;
+  return node;
+}
+
+std::string summary_of(const WritePlan& plan) {
+  using Step = WritePlan::Step;
+  if (plan.step == Step::kSplit) return "split";
+  if (plan.step == Step::kRefuse) return "refuse: " + plan.why.text().substr(0, 24);
+  if (plan.step == Step::kRefuseInLog) return "refuse in the log";
+  std::string text = plan.step == Step::kOpen        ? "open"
+                     : plan.step == Step::kPreflight ? "preflight"
+                                                     : "propose";
+  if (plan.header.is_tentative) text += " tentative";
+  if (plan.disk) text += plan.disk->may_add_rows ? " measured" : " without new rows";
+  return text;
+}
+
+struct PlanCase {
+  const char* name;
+  Resources node;
+  WriteFacts write;
+  // The plan at levels 3, 4, 5, and from 6 on. Null: as in the column before.
+  const char* plans[4];
+};
+
+constexpr const char* kNoRows = "refuse: disk is full: no rows ca";
+constexpr const char* kNoSpace = "refuse: disk is full: the reques";
+
+const PlanCase kPlanCases[] = {
+    {"barrier", kFullDisk, {}, {"propose"}},
+    {"small write", kAmpleDisk, {100}, {"preflight measured", "propose"}},
+    {"db_timeout",
+     kAmpleDisk,
+     {.bytes = 100, .timeout = 1s},
+     {"preflight measured", "preflight", nullptr, "propose"}},
+    {"db_timeout that is over",
+     kAmpleDisk,
+     {.bytes = 100, .timeout = 1ns},
+     {"refuse: context deadline exceede"}},
+    {"deferred write",
+     kAmpleDisk,
+     {.bytes = 100, .deferrals = 1},
+     {"preflight measured", nullptr, nullptr, "open"}},
+    {"SQL that was long",
+     kAmpleDisk,
+     {.bytes = 100, .was_long = true},
+     {"preflight measured", "propose", nullptr, "open"}},
+    {"batch that begins with it",
+     kAmpleDisk,
+     {.bytes = 100, .has_one_request = false, .is_queued = true, .was_long = true},
+     {"preflight measured", "propose", nullptr, "split"}},
+    {"long write with change capture",
+     having(kAmpleDisk, &Resources::captures_changes),
+     {.bytes = 100, .deferrals = 1},
+     {"preflight measured", nullptr, nullptr, "open measured"}},
+    {"undo",
+     kShortDisk,
+     {.bytes = 100, .holds_gate = true},
+     {"preflight measured", nullptr, nullptr, "open measured"}},
+    {"short disk", kShortDisk, {100}, {"preflight measured", nullptr, "propose tentative"}},
+    {"bulk request that fits a hundred times",
+     kShortDisk,
+     {kMega},
+     {"preflight measured", nullptr, "propose tentative"}},
+    {"request whose least budget exceeds the disk",
+     kShortDisk,
+     {20 * kMega},
+     {"preflight measured", nullptr, "preflight tentative measured", "open measured"}},
+    {"request that the log cannot take", kShortDisk, {100 * kMega}, {kNoSpace}},
+    {"the same in a queue",
+     kShortDisk,
+     {.bytes = 100 * kMega, .is_queued = true},
+     {"refuse in the log"}},
+    {"batch that could take the reserve",
+     kShortDisk,
+     {.bytes = 10 * kMega, .has_one_request = false, .is_queued = true},
+     {"preflight measured", nullptr, "split"}},
+    {"full disk",
+     kFullDisk,
+     {100},
+     {"preflight measured", nullptr, "preflight tentative without new rows",
+      "open without new rows"}},
+    {"DELETE on a full disk",
+     kFullDisk,
+     {.bytes = 100, .only_deletes = true},
+     {"preflight measured", nullptr, "preflight tentative measured", "open measured"}},
+    {"queue on a full disk", kFullDisk, {.bytes = 100, .is_queued = true}, {kNoRows}},
+    {"full majority",
+     having(kAmpleDisk, &Resources::is_majority_full),
+     {100},
+     {"preflight measured", nullptr, "preflight without new rows", "open without new rows"}},
+    {"queue of a full majority",
+     having(kAmpleDisk, &Resources::is_majority_full),
+     {.bytes = 100, .is_queued = true},
+     {kNoRows}},
+};
+
+TEST(WritePlanTest, FollowsTheTable) {
+  for (const PlanCase& each : kPlanCases) {
+    std::string expected;
+    for (std::uint32_t level = command::kThirdLevel; level <= command::kLevelMax; level++) {
+      if (const std::uint32_t at = level - command::kThirdLevel;
+          at < 4 && each.plans[at] != nullptr)
+        expected = each.plans[at];
+      const WritePlan plan = plan_write({.level = level}, each.node, each.write);
+      EXPECT_EQ(summary_of(plan), expected) << each.name << " at level " << level;
+      EXPECT_EQ(plan.header.is_open, plan.step == WritePlan::Step::kOpen) << each.name;
+    }
+  }
+}
+
+TEST(WritePlanTest, FirstAttemptIsShort) {
+  const auto steps = [](const Resources& node, const WriteFacts& write,
+                        std::uint32_t level = command::kSeventhLevel) {
+    return plan_write({.level = level}, node, write).header.first_steps;
+  };
+  EXPECT_EQ(steps(kAmpleDisk, {100}), 1'006'400U);
+  EXPECT_EQ(steps(kAmpleDisk, {100}, command::kSixthLevel), 25'006'400U);
+  EXPECT_EQ(steps(kAmpleDisk, {100}, command::kFifthLevel), 0U);
+  EXPECT_EQ(steps(kAmpleDisk, {.bytes = kMega, .timeout = 10ms}), 100'000U);
+  EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .timeout = 1s, .user_limit = 10ms}), 100'000U);
+  EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .is_queued = true, .user_limit = 10ms}), 1'006'400U);
+  EXPECT_EQ(steps(having(kShortDisk, &Resources::captures_changes), {kMega}), 130 * kMega / 512);
+}
+
+TEST(WritePlanTest, OpenEntryHasTheLowerTimeLimit) {
+  const auto limit = [](Nanos timeout, Nanos of_user) {
+    const WriteFacts write{
+        .bytes = 100, .is_queued = true, .timeout = timeout, .user_limit = of_user, .deferrals = 1};
+    return plan_write({.level = command::kSixthLevel}, kAmpleDisk, write).time_limit;
+  };
+  EXPECT_EQ(limit(0s, 0s), 0s);
+  EXPECT_EQ(limit(2s, 0s), 2s);
+  EXPECT_EQ(limit(0s, 3s), 3s);
+  EXPECT_EQ(limit(5s, 3s), 3s);
+}
+
+TEST(WritePlanTest, FifthLevelStopsDeferringAWrite) {
+  const auto is_tentative = [](int deferrals) {
+    const WriteFacts write{.bytes = 100, .deferrals = deferrals};
+    return plan_write({.level = command::kFifthLevel}, kShortDisk, write).header.is_tentative;
+  };
+  EXPECT_TRUE(is_tentative(7));
+  EXPECT_FALSE(is_tentative(8));
+}
+
+}  // namespace
+}  // namespace rqlite::replica
