@@ -22,15 +22,16 @@ MANY = numbers(100_000)
 SCHEMA = [
     "CREATE TABLE t(v)",
     f"CREATE TABLE files AS SELECT zeroblob(2000000) AS content, i AS name FROM {numbers(50)}",
-    f"CREATE TABLE texts AS SELECT i, hex(randomblob(8)) || replace(printf('%.2000c', 'x'), 'x', ' w' || i) AS v "
+    "CREATE TABLE texts AS SELECT i, replace(printf('%.2000c', 'x'), 'x', ' w' || i) AS v "
     f"FROM {numbers(500)}",
-    f"CREATE TABLE documents AS SELECT (SELECT json_group_array(json_object('k', i)) FROM {numbers(20000)}) AS v "
-    f"FROM {numbers(10)}",
+    "CREATE TABLE documents AS SELECT (SELECT json_group_array(json_object('k', i)) "
+    f"FROM {numbers(20000)}) AS v FROM {numbers(10)}",
     f"CREATE TABLE points AS SELECT randomblob(6144) AS v FROM {numbers(1000)}",
     "CREATE TABLE keyed(k PRIMARY KEY, a, b) WITHOUT ROWID", "CREATE INDEX keyed_a ON keyed(a)",
     "CREATE VIRTUAL TABLE words USING fts5(v)", "CREATE VIRTUAL TABLE grams USING fts5(v, tokenize=trigram)",
     "CREATE VIRTUAL TABLE boxes USING rtree(id, x0, x1, y0, y1)",
-    "CREATE TABLE parents(id INTEGER PRIMARY KEY)", "CREATE TABLE children(parent REFERENCES parents ON DELETE CASCADE)",
+    "CREATE TABLE parents(id INTEGER PRIMARY KEY)",
+    "CREATE TABLE children(parent REFERENCES parents ON DELETE CASCADE)",
     f"INSERT INTO parents SELECT i FROM {MANY}", f"INSERT INTO children SELECT i FROM {MANY}",
     "CREATE TABLE audited(v)",
     "CREATE TRIGGER audit AFTER INSERT ON audited BEGIN INSERT INTO t SELECT count(*) FROM children; END"]
@@ -45,11 +46,12 @@ SLOW_WRITES = {
     "random keys": f"INSERT INTO keyed SELECT randomblob(16), random(), 0 FROM {MANY}, {numbers(1000)}",
     "full-text index": f"INSERT INTO words SELECT v FROM {MANY}, texts",
     "trigram index": f"INSERT INTO grams SELECT v FROM {MANY}, texts",
-    "R-tree": f"INSERT INTO boxes SELECT NULL, x, x + 1, y, y + 1 FROM (SELECT a.i * 37 % 1009 AS x, b.i AS y "
-              f"FROM {MANY} AS a, {numbers(1000)} AS b)",
+    "R-tree": "INSERT INTO boxes SELECT NULL, x, x + 1, y, y + 1 "
+              f"FROM (SELECT a.i * 37 % 1009 AS x, b.i AS y FROM {MANY} AS a, {numbers(1000)} AS b)",
     "cascades": "DELETE FROM parents",
     "triggers": f"INSERT INTO audited SELECT 1 FROM {MANY}, texts",
-    "vectors": f"INSERT INTO t SELECT min(vector_distance_cos(a.v, b.v)) FROM {MANY}, points AS a, points AS b"}
+    "vectors": "INSERT INTO t SELECT min(vector_distance_cos(a.v, b.v)) "
+               f"FROM {MANY}, points AS a, points AS b"}
 
 
 def request(node: Node, path: str, body: bytes | None = None) -> dict:
@@ -84,8 +86,8 @@ def stops(program: str) -> None:
             # The comment makes it new SQL, which gets a first attempt.
             reply = node.execute([sql + " -- again"], "?db_timeout=1s")
             assert "execute timeout" in str(reply), reply
-            print(f"{name:22} ends {time.monotonic() - began - 1:.2f} s after its timeout, and can be cancelled "
-                  f"within {cancelled:.2f} s", flush=True)
+            print(f"{name:22} ends {time.monotonic() - began - 1:.2f} s after its timeout, "
+                  f"and can be cancelled within {cancelled:.2f} s", flush=True)
 
 
 def cpu_seconds(node: Node, sql: str) -> float:
@@ -113,7 +115,8 @@ def cost(program: str, other: str) -> None:
             sql = rollup(max(1, round(seconds / once)))
             first, *later = [[cpu_seconds(node, sql) for node in nodes] for _ in range(1 + rounds)]
             # A comment makes it new SQL again.
-            firsts = [first] + [[cpu_seconds(node, f"{sql} -- {n}") for node in nodes] for n in range(rounds // 2)]
+            firsts = [first, *([cpu_seconds(node, f"{sql} -- {n}") for node in nodes]
+                               for n in range(rounds // 2))]
             print(f"{statistics.median(each[1] for each in later):6.2f} s: "
                   f"{statistics.median(a / b for a, b in later):.2f} times the CPU when repeated; "
                   f"the first run {statistics.median(a - b for a, b in firsts):+.3f} s", flush=True)

@@ -10,11 +10,12 @@ import pytest
 
 from protocols.coding_agent import Agent
 from protocols.events import Events
+from disk import MEBI, Ballast, mount_small, unmount
 from fault_run import SECONDS
 from members import CALM, FAST, Member, Nodes
 from node import RQLITED, eventually
 from past import await_recording
-from writers import TABLE, Ledger, Writers, numbered, plain, queued
+from writers import INSERT, TABLE, Ledger, Writers, numbered, plain, queued
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 # Without it, members of release 3d5fd2f may store a short write twice if the machine is busy.
@@ -90,6 +91,45 @@ def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
         check_equal(nodes, home)
         ledger.check(nodes.leader().client)
         assert nodes[0].client.send("POST", "/scrub?wait").status == 200
+    finally:
+        for node in nodes:
+            node.kill()
+            print(node.whole_log()[-3000:])
+
+
+@pytest.mark.parametrize("free_mebibytes", [190, 40], ids=["ample disk", "short disk"])
+def test_new_leader_takes_long_and_large_writes_at_the_earlier_level(home, request, free_mebibytes):
+    mount_small(home / "disk", 400)
+    request.addfinalizer(lambda: unmount(home / "disk"))
+    leader = Member(home / "disk" / "leader", "-node-id", "1", *CALM)
+    follower = Member(home / "follower", "-node-id", "2", "-raft-non-voter", "-join", leader.raft_address,
+                      *CALM)
+    leader.program = follower.program = EARLIER
+    nodes = Nodes([leader, follower])
+    try:
+        for node in nodes:
+            node.start()
+        leader.client.must(TABLE, "INSERT INTO written(key) WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
+                           "FROM n LIMIT 12000) SELECT printf('%.1000c', 'x') FROM n")
+        assert leader.stop() == 0
+        leader.program = RQLITED
+        leader.start()
+        assert leader.client.status("store.level") == follower.client.status("store.level_max")
+        Ballast(home / "disk").fill(free_mebibytes * MEBI)
+        count = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000000) SELECT max(i) FROM n"
+        writes = [[f"INSERT INTO written(key) {count}"],
+                  ["UPDATE written SET key = substr(key, 2) || id % 10"],
+                  [[INSERT, "y" * 200]] * 5000]
+        for node in nodes:
+            for query in ("", "?transaction", "?db_timeout=1m", "?queue&wait"):
+                for statements in writes:
+                    reply = node.client.send("POST", "/db/execute" + query, statements)
+                    assert reply.status == 200 and "error" not in reply.text, (query, reply.text[:300])
+            endless = f"INSERT INTO written(key) {count.replace('1000000', '-1')}"
+            results = node.client.execute([[INSERT, "in time"], endless], db_timeout="500ms").results
+            assert [each.get("error") for each in results] == [None, "execute timeout"]
+        assert leader.client.value("SELECT count(*) FROM written") == 12_000 + 2 * (4 * 5001 + 1)
+        check_equal(nodes, home)
     finally:
         for node in nodes:
             node.kill()
