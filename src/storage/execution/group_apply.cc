@@ -150,8 +150,9 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   writer_.running().begin(entry.header.index, 1, request, entry.header.is_open);
   runner_.watch(stops);  // also for steps that the meter does not count
   writer_.stop_while(stops);
-  const Status status = runner_.run_alone(request, ahead_->result);
+  const Status status = run_as_members_do(entry.header, request);
   writer_.stop_while(nullptr);
+  if (!writer_.is_open()) return status;
   runner_.watch(nullptr);
   SlowestStatements::of_process().count(runner_.take_attempts());
 
@@ -164,6 +165,24 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
   }
   if (run.end != RunAhead::End::kFinished) RETURN_IF_ERROR(undo_run_ahead());
   return run;
+}
+
+Status GroupApply::run_as_members_do(const command::Header& header, BytesView request) {
+  using Outcome = RequestRunner::Outcome;
+  const bool is_timed = options_.purpose == Purpose::kTiming;
+  if (is_timed || may_share_transaction(header, request)) {
+    sqlite::Connection& connection = writer_.connection();
+    RETURN_IF_ERROR(sqlite::status_of(connection.execute_prepared("BEGIN"), "apply"));
+    const Outcome outcome = runner_.run_in_group(request, ahead_->result);
+    if (outcome == Outcome::kTrouble) return runner_.trouble();
+    // Alone, it would exceed its budget again.
+    if (connection.meter().exceeded() != sqlite::Meter::Limit::kNone) return {};
+    if (outcome == Outcome::kDone)
+      return is_timed ? Status() : sqlite::status_of(connection.write_out(), "apply");
+    ahead_->result = {};
+    RETURN_IF_ERROR(writer_.put_back(ahead_->mark));
+  }
+  return runner_.run_alone(request, ahead_->result);
 }
 
 void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunAhead& run) {
@@ -250,9 +269,12 @@ command::RequestResult& GroupApply::result_of(const Item& item) {
 bool GroupApply::is_groupable(const Item& item) {
   if (options_.group_max == 0) return false;
   if (!item.has_request) return true;
+  return may_share_transaction(header_of(item), request_of(item));
+}
+
+bool GroupApply::may_share_transaction(const command::Header& header, BytesView request) {
   // Only a request that runs alone can be deferred. An open entry runs as it does on other members.
-  const command::Header& header = header_of(item);
-  return !header.spare_bytes && !header.is_open && runner_.is_groupable(request_of(item));
+  return !header.spare_bytes && !header.is_open && runner_.is_groupable(request);
 }
 
 Status GroupApply::run_group(std::size_t end) {

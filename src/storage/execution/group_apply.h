@@ -75,7 +75,8 @@ class GroupApply {
   // Runs the request of an open entry, between two rounds, until it ends or `must_stop` returns
   // true. If it finishes, its commits stay pending, and nothing else of it is recorded. The next
   // round must then begin with that entry: it takes the run over if the entry still has its
-  // request, and undoes it if not. An error is final.
+  // request, and undoes it if not. An error is final. A preflight passes an entry that is not
+  // open, and must undo its run.
   Result<RunAhead> run_ahead(const command::Command& entry, bool with_effects,
                              const std::function<bool()>& must_stop);
   // If so, no job or snapshot may use the writer.
@@ -118,6 +119,7 @@ class GroupApply {
   [[nodiscard]] BytesView request_of(const Item& item) const;
   [[nodiscard]] command::RequestResult& result_of(const Item& item);
   [[nodiscard]] bool is_groupable(const Item& item);
+  [[nodiscard]] bool may_share_transaction(const command::Header& header, BytesView request);
   // Whether it can share the open transaction.
   [[nodiscard]] bool fits(const Item& item) {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
@@ -127,6 +129,9 @@ class GroupApply {
   Status run_alone(std::size_t end);
   // Ends the item `next_`, which has run alone since `mark`.
   Status end_alone(const Writer::Mark& mark);
+  // Runs the request of `ahead_`. That of a preflight gets a transaction if it will have one on the
+  // members, where it is faster and needs a journal.
+  Status run_as_members_do(const command::Header& header, BytesView request);
   // Sets `run` to what the request that has run ahead did. `bytes_before`: of the database.
   void describe(const Status& status, std::uint64_t bytes_before, RunAhead& run);
   Status take_over_run_ahead();

@@ -431,7 +431,7 @@ RequestRunner::Outcome RequestRunner::run_statements(Run& run) {
     if (is_error && handle_error(run, runner) == Outcome::kUngroup) return Outcome::kUngroup;
 
     if (rules.in_group) {
-      if (must_ungroup(runner)) return Outcome::kUngroup;
+      if (must_ungroup(rules, runner)) return Outcome::kUngroup;
       if (rules.imitates_autocommit && needs_own_commit(connection, runner))
         return Outcome::kUngroup;
     } else if (is_error && flags.script &&
@@ -504,7 +504,7 @@ RequestRunner::Outcome RequestRunner::replay_statements(Run& run) {
     command::StatementResult each;
     const Fault fault = transaction.run_again(reader, number, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
-    if (run.rules.in_group && must_ungroup(runner)) return Outcome::kUngroup;
+    if (run.rules.in_group && must_ungroup(run.rules, runner)) return Outcome::kUngroup;
     if (const sqlite::Meter& meter = writer_.connection().meter();
         meter.exceeded() != sqlite::Meter::Limit::kNone) {
       const bool has_become_slow =
@@ -521,9 +521,10 @@ RequestRunner::Outcome RequestRunner::replay_statements(Run& run) {
   return Outcome::kDone;
 }
 
-bool RequestRunner::must_ungroup(StatementRunner& runner) {
+bool RequestRunner::must_ungroup(const RequestRules& rules, StatementRunner& runner) {
   // OR ROLLBACK and RAISE(ROLLBACK) end the transaction. A temporary table changes the session, and
   // new statistics change other requests' plans. A virtual table can see where transactions end.
+  if (rules.stays_in_group) return writer_.connection().is_autocommit();
   const sqlite::Connection& connection = writer_.connection();
   return connection.is_autocommit() || connection.session_changed() ||
          connection.authorizer().schema_changed() || runner.take_virtual_table_written();

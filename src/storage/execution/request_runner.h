@@ -117,7 +117,7 @@ class RequestRunner {
 
   // A request in a group.
   Outcome run_atomic_in_group(Run& run);
-  [[nodiscard]] bool must_ungroup(StatementRunner& runner);
+  [[nodiscard]] bool must_ungroup(const RequestRules& rules, StatementRunner& runner);
 
   // The statements, alone or in a group.
   Outcome run_statements(Run& run);

@@ -451,6 +451,8 @@ Error Connection::commit() {
   return committed ? Error() : error;
 }
 
+Error Connection::write_out() { return error_of(sqlite3_db_cacheflush(database_)); }
+
 Error Connection::roll_back() {
   Error error;
   while (!is_autocommit()) {

@@ -96,6 +96,8 @@ class Connection {
   Error commit();
   // A number that grows with each commit that writes something.
   [[nodiscard]] std::uint32_t commits() const;
+  // Writes the changes of the open transaction to the WAL, as its commit would.
+  Error write_out();
   // Rolls back the open transaction, if there is one, even if a late interrupt arrives.
   Error roll_back();
 

@@ -183,3 +183,17 @@ def test_cluster_stops_while_a_majority_can_still_delete(make_member, home, requ
         delete(nodes[2], 5000)
     delete(nodes[2], 20_000)
     sender.check(30_000)
+
+
+def test_large_writes_that_are_refused_leave_the_reserve_of_followers_alone(make_member, small_disk):
+    leader = make_member()
+    leader.start()
+    follower = make_member(directory=small_disk / "node", first=leader)
+    follower.start()
+    leader.client.must(*TABLE, [INSERT, "old"])
+    Ballast(small_disk).fill(10 * MEBI)
+    eventually(lambda: leader.client.status("store.disk_full"))
+    for _ in range(3):
+        assert NO_ROWS in leader.client.execute([[INSERT, "x" * 8 * MEBI]]).text
+    assert shutil.disk_usage(small_disk).free > 8 * MEBI
+    assert leader.client.must(DELETE)[0]["rows_affected"] == 1

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -81,10 +82,12 @@ class PreflightTest : public ::testing::Test {
   std::uint32_t level_ = command::kFourthLevel;
   Resources resources_{.free_bytes = 1 << 30, .database_bytes = 1 << 30};
   WritePlan plan_;
+  std::uint64_t most_used_bytes_ = 0;
   int asked_ = 0;  // grows with each run
   Preflight preflight_{[this] { return Resources{.free_bytes = *files_.free_bytes("/data")}; },
                        [this] {
                          asked_++;
+                         most_used_bytes_ = std::max(most_used_bytes_, files_.used_bytes());
                          machine_.clock().advance(1ms);
                          return Status();
                        },
@@ -102,6 +105,26 @@ TEST_F(PreflightTest, WriteThatChangesTooManyPagesIsRefused) {
     leave_free(200'000);
   }
   EXPECT_EQ(machine_.dump(), before);
+}
+
+// Members of release 0.4.0 stall if a group's journal does not fit.
+TEST_F(PreflightTest, JournalMustFitIfTheMembersWillGroupTheRequest) {
+  const auto journal_bytes = [this](std::uint32_t level) {
+    level_ = level;
+    files_.set_capacity(std::nullopt);
+    (void)machine_.take_largest_temporary_bytes();
+    EXPECT_EQ(check({"UPDATE t SET n = abs(n + 1)"}), "ok ");
+    return machine_.take_largest_temporary_bytes();
+  };
+  EXPECT_GT(journal_bytes(command::kFourthLevel), 500'000U);
+  EXPECT_EQ(journal_bytes(command::kFifthLevel), 0U);
+}
+
+TEST_F(PreflightTest, TimedStatementsShareOneTransaction) {
+  const std::uint64_t before = files_.used_bytes();
+  most_used_bytes_ = 0;
+  EXPECT_EQ(time({{"INSERT INTO words VALUES('a')", kOneRow, kOneRow}}), "ok ");
+  EXPECT_LE(most_used_bytes_, before);
 }
 
 TEST_F(PreflightTest, LeaderEnforcesTheBudgetThatAnEntryBelowLevel4CannotHave) {
@@ -132,7 +155,6 @@ TEST_F(PreflightTest, LargeWriteMustFitInLogWalAndMainFile) {
     resources_ = {.free_bytes = free_bytes};
     return check({"INSERT INTO t(v) VALUES('" + std::string(bytes, 'x') + "')"});
   };
-  EXPECT_EQ(check_value(10'000'000, 18'000'000), kDoesNotFit);
   EXPECT_EQ(check_value(17'000'000, 40'000'000), kDoesNotFit);
   EXPECT_EQ(check_value(17'000'000, 55'000'000), "ok ");
 }

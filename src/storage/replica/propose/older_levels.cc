@@ -16,6 +16,7 @@
 namespace rqlite::replica {
 namespace {
 
+using execution::Purpose;
 using execution::RunAhead;
 
 // Other writes may keep changing what a measured request needs. Its last entry then decides.
@@ -30,7 +31,7 @@ bool lacks_budget(std::uint32_t level, const Resources& resources) {
 }
 
 bool runs_in_transaction(execution::Writer& writer, BytesView request) {
-  return execution::RequestRunner(writer, execution::Purpose::kTrial).runs_in_transaction(request);
+  return execution::RequestRunner(writer, Purpose::kTrial).runs_in_transaction(request);
 }
 
 // Whether a statement has a loop or a trigger, as SQLite compiles it, or does not compile yet. All
@@ -145,10 +146,11 @@ Status Preflight::leave_out_what_is_slow(Machine& machine, command::Header heade
   // The estimates may be dropped afterwards, so they must not end a slow statement here.
   header.budget = header.budget.without_estimates();
   std::optional<std::size_t> finished;
-  RETURN_IF_ERROR(try_out(**writer, header, request, is_late, [&](const RunAhead& run) {
-    if (run.end == RunAhead::End::kStopped) finished = run.statements;
-    return run.end == RunAhead::End::kDiskFull ? does_not_fit(false) : Status();
-  }));
+  RETURN_IF_ERROR(
+      try_out(**writer, Purpose::kTiming, header, request, is_late, [&](const RunAhead& run) {
+        if (run.end == RunAhead::End::kStopped) finished = run.statements;
+        return run.end == RunAhead::End::kDiskFull ? does_not_fit(false) : Status();
+      }));
   if (finished) batch = command::limited_to(batch, *finished);
   return {};
 }
@@ -163,6 +165,7 @@ Status Preflight::measure(Machine& machine, const WritePlan& plan, const Resourc
   const bool enforces_budget = lacks_budget(header.level, resources);
   header.budget =
       (enforces_budget ? resources.budget_for(batch_bytes) : header.budget).for_measuring();
+  if (header.is_tentative) header.spare_bytes = 0;  // so it runs alone, as its entry will
   // The budget bounds a single row.
   const bool is_bounded =
       !resources.is_short_of_space(batch_bytes) ||
@@ -194,14 +197,15 @@ Status Preflight::measure(Machine& machine, const WritePlan& plan, const Resourc
     to.pages.erase(std::unique(to.pages.begin(), to.pages.end()), to.pages.end());
     return {};
   };
-  return try_out(**writer, header, request, [&] { return !disk.has_free_space(); }, inspect);
+  return try_out(
+      **writer, Purpose::kTrial, header, request, [&] { return !disk.has_free_space(); }, inspect);
 }
 
-Status Preflight::try_out(execution::Writer& writer, const command::Header& header,
+Status Preflight::try_out(execution::Writer& writer, Purpose purpose, const command::Header& header,
                           BytesView request, const std::function<bool()>& must_stop,
                           const std::function<Status(const RunAhead&)>& inspect) const {
   dedup::ClientSessions no_outcomes;
-  execution::GroupApply apply(writer, no_outcomes, {.purpose = execution::Purpose::kTrial});
+  execution::GroupApply apply(writer, no_outcomes, {.purpose = purpose});
   const command::Command entry{header, {}, std::nullopt, std::nullopt, {request}};
   const Result<RunAhead> run =
       apply.run_ahead(entry, false, [&] { return must_stop() || !leads_().ok(); });

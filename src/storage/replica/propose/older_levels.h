@@ -23,6 +23,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "storage/command/command.h"
+#include "storage/execution/request_rules.h"
 #include "storage/execution/run_ahead.h"
 #include "storage/execution/writer.h"
 #include "storage/replica/propose/deferred_write.h"
@@ -60,8 +61,9 @@ class Preflight {
     std::vector<std::uint32_t> pages = {};  // that they have written: sorted, each once
   };
 
-  // Runs the request as the members would run an open entry, calls `inspect`, and undoes it.
-  Status try_out(execution::Writer& writer, const command::Header& header, BytesView request,
+  // Runs the request as the members would, calls `inspect`, and undoes it.
+  Status try_out(execution::Writer& writer, execution::Purpose purpose,
+                 const command::Header& header, BytesView request,
                  const std::function<bool()>& must_stop,
                  const std::function<Status(const execution::RunAhead&)>& inspect) const;
   Status leave_out_what_is_slow(Machine& machine, command::Header header, Bytes& batch,

@@ -112,12 +112,13 @@ WriteFacts Proposer::facts_of(Write& write, const Resources& resources) {
   int requests = 0;
   command::any_request(write.batch, [&requests](BytesView) { return ++requests > 1; });
   const BytesView first = command::first_request(write.batch);
+  const bool needs_reserve = resources.takes_no_rows() || resources.is_large(write.batch.size());
   write.was_long = write.was_long || long_writes_.was_long(first);
   return {.bytes = write.batch.size(),
           .has_one_request = requests <= 1,
           .is_queued = write.place.has_value(),
           .holds_gate = write.hold != nullptr,
-          .only_deletes = resources.takes_no_rows() && requests == 1 && only_deletes(first),
+          .only_deletes = needs_reserve && requests == 1 && only_deletes(first),
           .timeout = write.timeout,
           .user_limit =
               time_limit_of_ ? time_limit_of(command::RequestReader(first).user(), {}) : Nanos(0),

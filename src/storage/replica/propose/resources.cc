@@ -87,9 +87,11 @@ bool Resources::is_large(std::size_t batch_bytes) const {
          least_disk_budget(batch_bytes) + batch_bytes > free_bytes;
 }
 
-bool Resources::log_can_take(std::size_t batch_bytes) const {
+bool Resources::log_can_take(std::size_t batch_bytes, bool only_deletes) const {
+  if (batch_bytes <= kSmallRequestBytes) return true;
   // Rows take at least half the bytes of their SQL, as a blob does in hexadecimal.
-  return batch_bytes <= kSmallRequestBytes || batch_bytes + batch_bytes / 2 <= free_bytes;
+  return batch_bytes + batch_bytes / 2 <= free_bytes &&
+         (only_deletes || (!is_majority_full && batch_bytes < bytes_for_rows()));
 }
 
 std::uint64_t Resources::usable_bytes() const {

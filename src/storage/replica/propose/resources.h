@@ -49,8 +49,9 @@ struct Resources {
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;
   // Whether the least budget of such a batch is more than the disk has.
   [[nodiscard]] bool is_large(std::size_t batch_bytes) const;
-  // If not, the entry alone would take the space that its rows need.
-  [[nodiscard]] bool log_can_take(std::size_t batch_bytes) const;
+  // Whether the log has space for such an entry, which takes it even if its request is refused
+  // afterwards. Only a request that deletes may use the reserve for that.
+  [[nodiscard]] bool log_can_take(std::size_t batch_bytes, bool only_deletes) const;
   // Whether the operator should hear of it: a VACUUM or the rebuild of a large table may not fit.
   [[nodiscard]] bool is_space_low() const { return free_bytes < bytes_for_vacuum(); }
   // While space is short, a member begins no batch with a larger WAL than this, and adds no entry

@@ -38,10 +38,11 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
   const bool is_full = resources.takes_no_rows();
   if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
-  if (write.has_one_request && !resources.log_can_take(write.bytes)) {
+  if (write.has_one_request && !resources.log_can_take(write.bytes, write.only_deletes)) {
     return {.step = write.is_queued ? Step::kRefuseInLog : Step::kRefuse,
             .header = header,
-            .why = does_not_fit(is_full)};
+            .why = is_full && !write.only_deletes ? Status(Code::kDiskFull, kOnlyReserveLeft)
+                                                  : does_not_fit(is_full)};
   }
   if (write.is_queued && !write.has_one_request && command::has_tentative_entries(header.level) &&
       write.bytes > resources.batch_bytes_max()) {

@@ -19,7 +19,7 @@ struct WriteFacts {
   bool has_one_request = true;
   bool is_queued = false;
   bool holds_gate = false;    // no other write may come before it
-  bool only_deletes = false;  // matters only on a full disk
+  bool only_deletes = false;  // found out only if it may need the reserve
   Nanos timeout{0};           // the client's; zero or less: none
   // These three concern its first request.
   Nanos user_limit{0};    // on the time of its user's writes; zero or less: none
