@@ -74,8 +74,6 @@ set_target_properties(sqlite3_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_compile_options(sqlite3_objects PRIVATE
   ${RQLITE_PROFILE_OPTIONS} ${RQLITE_AS_ON_AMD64}
   -O2 -g1 -ffp-contract=off -fno-semantic-interposition -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
-# SQLite's own source counts as a system header, so the warnings are about the files of this folder.
-set_source_files_properties(sqlite.c PROPERTIES COMPILE_OPTIONS "-Wall;-Wextra;-Wshadow;-Wmissing-prototypes")
 set_source_files_properties(${math_sources} PROPERTIES COMPILE_OPTIONS -w)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   # Intel's Skylake family does not cache a decoded jump that touches a boundary of 32 bytes. Without this
@@ -136,7 +134,10 @@ target_compile_definitions(sqlite3_objects
 # Never for a release: assertions add steps to statements, so such a member would compute other results.
 if(RQLITE_CHECK_SQLITE)
   set(sanitizers -fsanitize=address,undefined)
-  set_property(SOURCE sqlite.c APPEND PROPERTY COMPILE_OPTIONS -Werror -O1 ${sanitizers}
+  # SQLite's own source counts as a system header, so the warnings are about the files of this folder. Other
+  # presets do without them: GCC would take a third longer.
+  set_property(SOURCE sqlite.c PROPERTY COMPILE_OPTIONS
+    -Wall -Wextra -Wshadow -Wmissing-prototypes -Werror -O1 ${sanitizers}
     -fno-sanitize-recover=all -fno-omit-frame-pointer $<$<BOOL:${RQLITE_FUZZ}>:-fsanitize=fuzzer-no-link>
     # SQLite calls destructors through pointers of another type.
     -fno-sanitize=function)
