@@ -205,6 +205,15 @@ TEST_F(ProposerTest, DeleteIsKeptOnlyIfItsCapturedChangesFit) {
   }
 }
 
+TEST_F(ProposerTest, LargeDeleteMayUseTheReserveBeforeTheDiskIsFull) {
+  for (const std::uint64_t free_bytes : {18'000'000, 17'000'000, 16'000'000}) {
+    resources_.free_bytes = free_bytes;
+    write("DELETE FROM t -- " + std::string(800'000, 'x'));
+    finish();
+  }
+  EXPECT_EQ(told_, Told(3, "ok"));
+}
+
 TEST_F(ProposerTest, RequestThatTheLogCannotTakeNeverReachesIt) {
   resources_.free_bytes = 20'000'000;
   const std::string large = "SELECT 1 -- " + std::string(15'000'000, 'x');

@@ -112,7 +112,8 @@ WriteFacts Proposer::facts_of(Write& write, const Resources& resources) {
   int requests = 0;
   command::any_request(write.batch, [&requests](BytesView) { return ++requests > 1; });
   const BytesView first = command::first_request(write.batch);
-  const bool needs_reserve = resources.takes_no_rows() || resources.is_large(write.batch.size());
+  const bool needs_reserve =
+      resources.takes_no_rows() || !resources.log_can_take(write.batch.size(), false);
   write.was_long = write.was_long || long_writes_.was_long(first);
   return {.bytes = write.batch.size(),
           .has_one_request = requests <= 1,

@@ -90,8 +90,10 @@ bool Resources::is_large(std::size_t batch_bytes) const {
 bool Resources::log_can_take(std::size_t batch_bytes, bool only_deletes) const {
   if (batch_bytes <= kSmallRequestBytes) return true;
   // Rows take at least half the bytes of their SQL, as a blob does in hexadecimal.
-  return batch_bytes + batch_bytes / 2 <= free_bytes &&
-         (only_deletes || (!is_majority_full && batch_bytes < bytes_for_rows()));
+  if (batch_bytes + batch_bytes / 2 > free_bytes) return false;
+  // The leader does not know how much of their reserve the other members have left.
+  if (is_majority_full) return only_deletes && batch_bytes <= reserve_bytes() / 8;
+  return only_deletes || batch_bytes < bytes_for_rows();
 }
 
 std::uint64_t Resources::usable_bytes() const {
