@@ -132,6 +132,9 @@ def test_delete_with_change_capture_empties_a_full_disk_in_parts(start_node, sma
         node.client.must("INSERT INTO logs(line) SELECT printf('%.1900c', 'x') FROM generate_series(1, 1000)")
     node.stop()
     node.flags += ("-cdc-config", "stdout")
+    # Otherwise the delivered changes would go to a file on the same disk.
+    (node.home / "stdout").unlink()
+    (node.home / "stdout").symlink_to("/dev/null")
     node.start()
     Ballast(small_disk).fill(12 * MEBI)
     assert "disk is full" in node.client.execute(["DELETE FROM logs WHERE id <= 4000"]).text

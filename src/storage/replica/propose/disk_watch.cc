@@ -28,9 +28,13 @@ Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
   // The main file needs no more for its new pages, because a snapshot can move the WAL in pieces.
   constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
   poll();
-  // Once the write is kept, its captured changes are copied to their queue.
+  // Once the write is kept, its captured changes are copied to their queue. That must still be able
+  // to begin a new file, or it could never remove the delivered one.
+  constexpr std::uint64_t kBytesToFreeChanges = 512 << 10;
+  const std::uint64_t captured =
+      run.captured_bytes == 0 ? 0 : run.captured_bytes + kBytesToFreeChanges;
   const std::uint64_t needed =
-      terms_.reserved_bytes + std::min(run.file_growth, kBytesToMoveWal) + run.captured_bytes;
+      terms_.reserved_bytes + std::min(run.file_growth, kBytesToMoveWal) + captured;
   if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget ||
       least_free_bytes_ < needed) {
     return does_not_fit(terms_.is_disk_full);
