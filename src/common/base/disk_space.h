@@ -71,7 +71,7 @@ class DiskSpace {
   // What `use` may still take.
   [[nodiscard]] std::uint64_t available(Use use) const;
   [[nodiscard]] bool fits(Use use, std::uint64_t bytes = 0) const {
-    return may_take(use, bytes, {}).ok();
+    return free_bytes() >= bytes + margin_of(use);
   }
   // Ok, or kDiskFull with the figures. `what` is the subject of that sentence.
   [[nodiscard]] Status may_take(Use use, std::uint64_t bytes, std::string_view what) const;

@@ -200,3 +200,15 @@ def test_large_writes_that_are_refused_leave_the_reserve_of_followers_alone(make
         assert NO_ROWS in leader.client.execute([[INSERT, "x" * 8 * MEBI]]).text
     assert shutil.disk_usage(small_disk).free > 8 * MEBI
     assert leader.client.must(DELETE)[0]["rows_affected"] == 1
+
+
+def test_large_request_that_adds_no_rows_runs_on_a_full_disk(start_node, small_disk):
+    node = start_node(directory=small_disk / "node")
+    node.client.must(*TABLE, [INSERT, "old"])
+    Ballast(small_disk).fill(10 * MEBI)
+    eventually(lambda: NO_ROWS in node.client.execute([[INSERT, "small"]]).text)
+    log_index = node.client.status("store.raft.last_log_index")
+    assert NO_ROWS in node.client.execute([[INSERT, "x" * MEBI]]).text
+    assert node.client.status("store.raft.last_log_index") == log_index
+    node.client.must(["UPDATE logs SET line = substr(?, 1, 3)", "n" * MEBI])
+    assert node.client.column("SELECT DISTINCT line FROM logs") == ["nnn"]

@@ -38,6 +38,7 @@ std::string summary_of(const WritePlan& plan) {
   if (plan.step == Step::kRefuseInLog) return "refuse in the log";
   std::string text = plan.step == Step::kOpen        ? "open"
                      : plan.step == Step::kPreflight ? "preflight"
+                     : plan.step == Step::kScreen    ? "screen"
                                                      : "propose";
   if (plan.header.is_tentative) text += " tentative";
   if (plan.disk) text += plan.disk->may_add_rows ? " measured" : " without new rows";
@@ -113,12 +114,25 @@ const PlanCase kPlanCases[] = {
      kFullDisk,
      {.bytes = 100, .only_deletes = true},
      {"preflight measured", nullptr, "preflight tentative measured", "open measured"}},
-    {"large request on a full disk", kFullDisk, {kMega}, {kNoRows}},
+    {"large request on a full disk", kFullDisk, {kMega}, {"screen without new rows"}},
     {"large request for a full majority",
      having(kAmpleDisk, &Resources::is_majority_full),
      {kMega},
-     {kNoRows}},
-    {"request whose entry would take the reserve", disk_with(30), {15 * kMega}, {kNoSpace}},
+     {"screen without new rows"}},
+    {"large request that has passed that",
+     kFullDisk,
+     {.bytes = kMega, .is_screened = true},
+     {"preflight measured", nullptr, "preflight tentative without new rows",
+      "open without new rows"}},
+    {"huge request on a full disk", kFullDisk, {8 * kMega}, {kNoRows}},
+    {"request whose entry would take the reserve",
+     disk_with(30),
+     {15 * kMega},
+     {"screen measured"}},
+    {"such a request in a queue",
+     disk_with(30),
+     {.bytes = 15 * kMega, .is_queued = true},
+     {"refuse in the log"}},
     {"large DELETE on a full disk",
      kFullDisk,
      {.bytes = kMega, .only_deletes = true},

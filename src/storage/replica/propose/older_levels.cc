@@ -94,7 +94,7 @@ WritePlan plan_below_level_six(WritePlan plan, const Resources& resources,
 Status Preflight::run(Machine& machine, DeferredWrite& write, WritePlan& plan,
                       const Resources& resources, TimePoint deadline) {
   command::Header& header = plan.header;
-  CHECK(!command::has_open_entries(header.level));
+  CHECK(!command::has_open_entries(header.level) || plan.step == WritePlan::Step::kScreen);
   // Do not run a repetition: its outcome would say nothing about the first copy.
   if (write.origin && machine.has_applied(*write.origin)) return {};
   if (deadline != TimePoint::max())

@@ -8,6 +8,8 @@
 //   at levels 1 to 4   whether it fits while space is short, unless it changes only one row
 //   at level 5         whether it fits, if the members have deferred it or the disk is full
 //
+// At any level, WritePlan::Step::kScreen is a preflight of the last kind.
+//
 // No stored data depends on a preflight. Other writes may come between it and its entry.
 #pragma once
 

@@ -120,6 +120,7 @@ WriteFacts Proposer::facts_of(Write& write, const Resources& resources) {
           .is_queued = write.place.has_value(),
           .holds_gate = write.hold != nullptr,
           .only_deletes = needs_reserve && requests == 1 && only_deletes(first),
+          .is_screened = write.is_screened,
           .timeout = write.timeout,
           .user_limit =
               time_limit_of_ ? time_limit_of(command::RequestReader(first).user(), {}) : Nanos(0),
@@ -150,6 +151,11 @@ void Proposer::submit(Write write, Machine* machine) {
     case kPreflight: {
       const Status status = preflight_.run(*machine, write, plan, now, write.deadline);
       return status.ok() ? propose(std::move(write), plan.header) : write.callback->failed(status);
+    }
+    case kScreen: {
+      const Status status = preflight_.run(*machine, write, plan, now, TimePoint::max());
+      write.is_screened = true;
+      return status.ok() ? submit(std::move(write), machine) : write.callback->failed(status);
     }
     case kRefuse:
       return write.callback->failed(plan.why);

@@ -99,7 +99,8 @@ class Proposer final : public Replacer::Log {
     Nanos timeout{0};                       // as in WriteOptions
     TimePoint deadline = TimePoint::max();  // of its statements, below level 6
     WriteGate::Hold hold = nullptr;         // which lets it pass, and ends with it
-    bool was_long = false;                  // as in WriteFacts
+    bool was_long = false;                  // these two as in WriteFacts
+    bool is_screened = false;
   };
 
   // Measures them at most every Resources::kMeasureEvery.

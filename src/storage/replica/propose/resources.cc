@@ -87,13 +87,13 @@ bool Resources::is_large(std::size_t batch_bytes) const {
          least_disk_budget(batch_bytes) + batch_bytes > free_bytes;
 }
 
-bool Resources::log_can_take(std::size_t batch_bytes, bool only_deletes) const {
+bool Resources::log_can_take(std::size_t batch_bytes, bool may_use_reserve) const {
   if (batch_bytes <= kSmallRequestBytes) return true;
   // Rows take at least half the bytes of their SQL, as a blob does in hexadecimal.
   if (batch_bytes + batch_bytes / 2 > free_bytes) return false;
   // The leader does not know how much of their reserve the other members have left.
-  if (is_majority_full) return only_deletes && batch_bytes <= reserve_bytes() / 8;
-  return only_deletes || batch_bytes < bytes_for_rows();
+  if (is_majority_full) return may_use_reserve && batch_bytes <= reserve_bytes() / 8;
+  return may_use_reserve || batch_bytes < bytes_for_rows();
 }
 
 std::uint64_t Resources::usable_bytes() const {

@@ -50,8 +50,8 @@ struct Resources {
   // Whether the least budget of such a batch is more than the disk has.
   [[nodiscard]] bool is_large(std::size_t batch_bytes) const;
   // Whether the log has space for such an entry, which takes it even if its request is refused
-  // afterwards. Only a request that deletes may use the reserve for that.
-  [[nodiscard]] bool log_can_take(std::size_t batch_bytes, bool only_deletes) const;
+  // afterwards. So only a request that is known to fit may use the reserve for that.
+  [[nodiscard]] bool log_can_take(std::size_t batch_bytes, bool may_use_reserve) const;
   // Whether the operator should hear of it: a VACUUM or the rebuild of a large table may not fit.
   [[nodiscard]] bool is_space_low() const { return free_bytes < bytes_for_vacuum(); }
   // While space is short, a member begins no batch with a larger WAL than this, and adds no entry

@@ -22,6 +22,15 @@ WritePlan refused(Status why) { return {.step = Step::kRefuse, .why = std::move(
 
 WritePlan split_at(std::uint64_t bytes) { return {.step = Step::kSplit, .part_bytes_max = bytes}; }
 
+WritePlan screened(const command::Header& header, const Resources& resources, std::size_t bytes,
+                   Nanos time_limit) {
+  const bool is_full = resources.takes_no_rows();
+  WritePlan plan{Step::kScreen, header, {{resources.wal_bytes_max(), is_full, !is_full}}};
+  plan.header.budget = resources.budget_for(bytes);
+  if (time_limit > Nanos(0)) plan.header.budget.steps = resources.steps_for(time_limit, bytes);
+  return plan;
+}
+
 // A write needs an open entry if it may have to be stopped, or if only its real run can show
 // whether it fits. A deferral would end a hold of the gate.
 bool must_open(const Resources& resources, const WriteFacts& write) {
@@ -38,7 +47,11 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
   const bool is_full = resources.takes_no_rows();
   if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
-  if (write.has_one_request && !resources.log_can_take(write.bytes, write.only_deletes)) {
+  const Nanos time_limit = lower_limit(write.timeout, write.user_limit);
+  if (write.has_one_request &&
+      !resources.log_can_take(write.bytes, write.only_deletes || write.is_screened)) {
+    if (!write.is_queued && resources.log_can_take(write.bytes, /*may_use_reserve=*/true))
+      return screened(header, resources, write.bytes, time_limit);
     return {.step = write.is_queued ? Step::kRefuseInLog : Step::kRefuse,
             .header = header,
             .why = is_full && !write.only_deletes ? Status(Code::kDiskFull, kOnlyReserveLeft)
@@ -56,7 +69,6 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
     return plan_below_level_six(std::move(plan), resources, write);
 
   const bool is_short = resources.is_short_of_space(write.bytes);
-  const Nanos time_limit = lower_limit(write.timeout, write.user_limit);
   // The requests of a queue's batch may have different users.
   const std::uint64_t first_steps =
       resources.first_steps(header.level, write.is_queued ? Nanos(0) : time_limit, write.bytes);

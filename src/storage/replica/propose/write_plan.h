@@ -20,6 +20,7 @@ struct WriteFacts {
   bool is_queued = false;
   bool holds_gate = false;    // no other write may come before it
   bool only_deletes = false;  // found out only if it may need the reserve
+  bool is_screened = false;   // it has passed the step kScreen
   Nanos timeout{0};           // the client's; zero or less: none
   // These three concern its first request.
   Nanos user_limit{0};    // on the time of its user's writes; zero or less: none
@@ -34,12 +35,13 @@ struct WritePlan {
     kOpen,         // as an open entry
     kSplit,        // plan its first requests, and the others when those have run
     kPreflight,    // run it on the leader, and then propose it; only below level 6
+    kScreen,       // too large to be refused in the log: run it on the leader, and plan it again
     kRefuse,       // with `why`
     kRefuseInLog,  // as a request that only fails with `why`, so that its queue goes on
   };
   Step step = Step::kPropose;
   command::Header header = {};  // with the budget
-  // For kOpen and kPreflight, if the leader must measure whether the write fits.
+  // For kOpen, kPreflight and kScreen, if the leader must measure whether the write fits.
   std::optional<DiskWatch::Terms> disk = std::nullopt;
   Nanos time_limit{0};                // for kOpen; zero or less: none
   std::uint64_t long_from_steps = 0;  // for kOpen: with more, a first attempt would be in vain
