@@ -19,9 +19,15 @@ Decision allowed_as(std::shared_ptr<const Identity> identity) {
   return {Decision::Verdict::kAllowed, std::move(identity)};
 }
 
+const KeyedDigest& digest_of_process() {
+  static const KeyedDigest* const kDigest = new KeyedDigest();  // threads may outlive statics
+  return *kDigest;
+}
+
 }  // namespace
 
-Credentials::Credentials(const std::vector<UserEntry>& entries) : nobody_(digest_.of(Login())) {
+Credentials::Credentials(const std::vector<UserEntry>& entries)
+    : digest_(digest_of_process()), nobody_(digest_.of(Login())) {
   for (const UserEntry& entry : entries) {
     if (entry.user != "*") continue;
     everybody_ = entry.permissions;
@@ -51,6 +57,24 @@ Credentials::Credentials(const std::vector<UserEntry>& entries) : nobody_(digest
   }
   if (cost != 0) stand_in_ = bcrypt_stand_in(cost);
   rejected_.fill(nobody_);
+}
+
+void Credentials::inherit_logins(const Credentials& earlier) const {
+  decltype(accepted_) known;
+  {
+    const MutexLock lock(earlier.mutex_);
+    known = earlier.accepted_;
+  }
+  const MutexLock lock(mutex_);
+  for (const auto& [name, user] : users_) {
+    const User* const before = earlier.find(name);
+    for (std::size_t i = 0; before != nullptr && i < before->hashes.size(); i++) {
+      const auto login = known.find({before, i});
+      const auto same = std::ranges::find(user.hashes, before->hashes[i]);
+      if (login == known.end() || same == user.hashes.end()) continue;
+      accepted_[{&user, static_cast<std::size_t>(same - user.hashes.begin())}] = login->second;
+    }
+  }
 }
 
 Credentials::User Credentials::make_user(const std::string& name, Permissions permissions,

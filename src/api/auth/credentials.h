@@ -31,7 +31,7 @@ namespace rqlite::auth {
 // remembered, one right login per password and at most kRejectedMax wrong ones: a client that sends
 // the same password with each request costs one hash, whether the password is right or wrong.
 //
-// Immutable, apart from these results. A new file becomes a new object without them.
+// Immutable, apart from these results. A new file becomes a new object.
 //
 // Timing: a wrong login takes the same time whether or not the user exists. If the file holds
 // hashes, it is the time of the most expensive one, also for users without a hash, and twice that
@@ -50,6 +50,9 @@ class Credentials {
   explicit Credentials(const std::vector<UserEntry>& entries);
   Credentials(const Credentials&) = delete;
   Credentials& operator=(const Credentials&) = delete;
+
+  // Takes over the right logins of the users whose hashes are unchanged.
+  void inherit_logins(const Credentials& earlier) const EXCLUDES(mutex_);
 
   // Takes microseconds.
   [[nodiscard]] Decision check(const std::optional<Login>& login, Needs needs) const
@@ -92,8 +95,8 @@ class Credentials {
   static std::size_t place(const Digest& digest);
 
   // Constant after construction.
-  const KeyedDigest digest_;
-  const Digest nobody_;  // of a login that no client can send
+  const KeyedDigest& digest_;  // the same for all objects, so that their digests are comparable
+  const Digest nobody_;        // of a login that no client can send
   std::map<std::string, User, std::less<>> users_;
   Permissions everybody_;  // what the user * holds
   Bytes limits_of_everybody_;

@@ -30,6 +30,22 @@ std::vector<UserEntry> clear_and_hashed() {
   return {{"bob", "in clear", {kQuery}}, {"mary", kHashOfSecret, {kQuery}}};
 }
 
+TEST(CredentialsTest, NewFileKeepsOnlyTheLoginsOfUnchangedHashes) {
+  const Credentials earlier({{"ann", kHashOfSecret, {kQuery}},
+                             {"bob", kHashOfSecret, {kQuery}},
+                             {"mary", kHashOfSecret, {kQuery}}});
+  for (const char* user : {"ann", "bob", "mary"})
+    ASSERT_EQ(earlier.verify(login(user, "secret"), {kQuery}).verdict, kAllowed);
+  const Credentials later({{"ann", kHashOfSecret, {kExecute}},
+                           {"bob", kHashOfOther, {kQuery}},
+                           {"new", kHashOfSecret, {kQuery}}});
+  later.inherit_logins(earlier);
+  EXPECT_EQ(later.check(login("ann", "secret"), {kExecute}).verdict, kAllowed);
+  EXPECT_EQ(later.check(login("ann", "secret"), {kQuery}).verdict, kDenied);
+  for (const char* user : {"bob", "mary", "new"})
+    EXPECT_EQ(later.check(login(user, "secret"), {kQuery}).verdict, kNeedsHashing) << user;
+}
+
 TEST(CredentialsTest, ALoginIsItsNameAndItsPassword) {
   const Credentials credentials({{"bob", "secret", {kQuery}}, {"mary", "other", {kQuery}}});
   EXPECT_EQ(credentials.check(login("bob", "secret"), {kQuery}).verdict, kAllowed);
