@@ -85,6 +85,7 @@ def test_invalid_request_gets_400_and_queues_nothing(client):
             (LINES + '{"a":', "t", {}, "line 5"), (gzip.compress(b"{}"), "t", {}, "Content-Encoding"),
             (LINES.encode("utf-16-le"), "t", {}, "line 1"), (LINES, "t?column=a&extra=b", {}, "combined"),
             (LINES, "t/", {}, "no such table: t/"), (LINES, "main.t", {}, "without a schema"),
+            (LINES, "t/v1/logs", {}, "no such table: t/v1/logs"),
             (LINES, "", {}, "table name"), (LINES, "t%00x", {}, "table name"),
             (LINES, "t?column", {}, "column name"), (LINES, "t", {"Idempotency-Key": "a b"}, "Key")]:
         reply = post(client, body, target, headers)
