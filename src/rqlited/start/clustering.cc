@@ -95,7 +95,13 @@ Status Clustering::run() {
     pause_.stop();
     if (deps_.discovery != nullptr) deps_.discovery->stop();
   });
-  const Status status = run_now();
+  Status status = run_now();
+  // Such a member accepts writes during an outage, however long that is.
+  while (status.code() == Code::kUnavailable && deps_.options.queue_noleader && !was_removed_ &&
+         own_entry() && !deps_.store.member().is_joining() &&
+         pause_.sleep(deps_.options.join_interval)) {
+    status = run_now();
+  }
   // Clients were told that this node is ready, so it stops normally even if it was still waiting.
   if (!status.ok() && !was_removed_ && deps_.stop_is_wanted() && deps_.store.member().is_ready())
     return {};

@@ -493,6 +493,18 @@ def test_stop_during_bootstrap_answers_waiting_client(start_pausable, nowhere):
     assert re.fullmatch(ACCEPTED, replies[0].text)
 
 
+def test_member_that_accepts_without_a_leader_outlasts_its_join_attempts(trio):
+    for each in trio:
+        each.kill()
+    node = trio[2]
+    node.flags += ("-write-queue-noleader", "-join-attempts", "1", "-join-interval", "100ms")
+    node.launch()
+    eventually(lambda: node.log().count("after 1 attempt(s)") >= 2, within=30)
+    assert node.client.queue([[TRIO_INSERT, 1]]).status == 200
+    trio[0].start()
+    assert node.client.queue("[]", "wait").status == 200
+
+
 @pytest.mark.parametrize("flags, why", [
     (("-join-attempts", "2", "-join-interval", "5s"),
      "failed to join cluster: failed to join cluster"),
