@@ -5,6 +5,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "common/base/bytes.h"
@@ -39,7 +41,7 @@ class AdmissionQueue {
   };
 
   // Tickets must increase.
-  void enter(std::uint64_t ticket, Entry guest) { guests_.emplace(ticket, std::move(guest)); }
+  void enter(std::uint64_t ticket, Entry guest);
 
   [[nodiscard]] std::size_t size() const { return guests_.size(); }
   [[nodiscard]] bool empty() const { return guests_.empty(); }
@@ -47,14 +49,15 @@ class AdmissionQueue {
   // Precondition: not empty.
   [[nodiscard]] const Entry& first() const { return guests_.begin()->second; }
 
-  // Remove and return entries, in order of arrival.
+  // These remove and return entries.
   Entry take_first();  // Precondition: not empty
   std::optional<Entry> take(std::uint64_t ticket);
   std::vector<Entry> take_late(TimePoint now);
   std::vector<Entry> take_all();
 
  private:
-  std::map<std::uint64_t, Entry> guests_;  // by ticket
+  std::map<std::uint64_t, Entry> guests_;                    // by ticket
+  std::set<std::pair<TimePoint, std::uint64_t>> deadlines_;  // with the tickets
 };
 
 }  // namespace rqlite::queue
