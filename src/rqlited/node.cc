@@ -665,7 +665,6 @@ queue::Spooler::Options Node::spooler_options() const {
 
 void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spooler> spooler) {
   queue::WriteQueue::Limits limits;
-  limits.merges = !options_.has_write_queue_sizes;
   limits.waiting.capacity = static_cast<std::size_t>(options_.queue_capacity);
   limits.waiting.batch_size = static_cast<std::size_t>(options_.queue_batch_size);
   limits.waiting.bytes_max = static_cast<std::size_t>(options_.queue_bytes_max);

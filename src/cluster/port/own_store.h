@@ -37,7 +37,7 @@ class OwnStore final : public membership::MembershipLog,
 
   raft::RaftId raft_id() override { return store_.member().raft_id(); }
   std::uint32_t cluster_level() override { return store_.member().level(); }
-  std::size_t batch_bytes_wanted() override { return store_.batch_bytes_wanted(); }
+  std::size_t in_flight_bytes_max() override { return store_.in_flight_bytes_max(); }
   bool is_busy_with_other_writes() override { return store_.is_busy_with_other_writes(); }
   std::string pass() override { return pass_.text(); }
   std::optional<replica::Leader> leader() override { return store_.member().leader(); }

@@ -367,10 +367,6 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   if (!set.ok()) return exit_with(1, "fatal: " + set.text() + "\n");
   (void)flags.parse(arguments);  // again: arguments override the rest
   options.has_raft_snap_wal_size = flags.was_given("raft-snap-wal-size");
-  for (const char* name : {"write-queue-batch-size", "write-queue-capacity",
-                           "write-queue-max-bytes", "write-queue-timeout"}) {
-    options.has_write_queue_sizes |= flags.was_given(name);
-  }
   line.unknown_variables = unknown_variables(flags, environment);
   if (const std::optional<std::string> wrong = validate_reap_times(flags, options)) {
     return exit_with(1, "fatal: " + *wrong + "\n");

@@ -93,7 +93,6 @@ struct Options {
   std::uint64_t raft_snap = 8192;  // 0: 8192
   std::uint64_t raft_snap_wal_size = 4 << 20;
   bool has_raft_snap_wal_size = false;  // the user has set it
-  bool has_write_queue_sizes = false;   // likewise: a flag that limits the queue or its batches
   Duration raft_snap_int{std::chrono::seconds(10)};
   Duration raft_heartbeat_timeout{std::chrono::seconds(1)};
   Duration raft_election_timeout{std::chrono::seconds(1)};

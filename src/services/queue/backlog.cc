@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 #include <utility>
 
 namespace rqlite::queue {
@@ -15,51 +14,28 @@ constexpr std::chrono::milliseconds kHeldUpAfter{100};
 // How much unused time the pace makes up for.
 constexpr auto kBurstMax = 4 * Backlog::kAdmitEvery;
 constexpr std::chrono::hours kNever{24 * 365 * 100};
-// The time constant with which stored bytes fade. A shorter one would leave merged batches too
-// small.
-constexpr std::chrono::duration<double> kWindow{0.25};
-// A plain write waits for the window twice, in the queue and in the log, and perhaps for a
-// snapshot.
-constexpr std::chrono::duration<double> kWindowBesidePlainWrites{0.08};
-constexpr std::chrono::seconds kPlainWritesExpectedFor{10};
-// A snapshot can hold the leader for seconds. Unless plain writes would wait behind them, requests
-// still get a part of the usual rate, which fades with this time constant.
-constexpr std::chrono::duration<double> kUsualFor{4};
-constexpr double kSlowdownMax = 5;
+// In seconds of work: the unit of the pace, and what only a stall or a very long pause exceeds.
+constexpr double kUsualWork = 0.1;
+constexpr double kWorkMax = 0.5;
 constexpr std::uint64_t kStoredPerAdmitted = 2;
 // Clients cannot save up for a burst while a large backlog drains.
 constexpr std::uint64_t kCreditMax = 8192;
 
 }  // namespace
 
-std::size_t Backlog::window_bytes() const {
-  return std::max(kWindowBytesMin, static_cast<std::size_t>(stored_bytes_));
-}
-
-double Backlog::fill() const {
-  return static_cast<double>(pipeline_.bytes() + batcher_.bytes() + bytes_) /
-         static_cast<double>(window_bytes());
-}
-
-// With the sixth power, half a window costs nearly no time, and the queue reaches only 1.6 windows
-// if nothing is stored for a second.
-Nanos Backlog::time_for(std::size_t bytes) const {
+Nanos Backlog::time_for(std::size_t bytes, TimePoint now) const {
   if (last_failure_ != Code::kOk) return {};
-  const double cube = fill() * fill() * fill();
-  const double windows = static_cast<double>(bytes) / static_cast<double>(window_bytes());
-  std::chrono::duration<double> time = window_ * windows * cube * cube;
-  if (window_ == kWindow && usual_bytes_ > 0) {
-    time = std::min(time, kUsualFor * kSlowdownMax * (static_cast<double>(bytes) / usual_bytes_));
-  }
+  const double cost = cost_.seconds_per_byte(now);
+  const double fill = unexecuted_bytes() * cost / kUsualWork;
+  const std::chrono::duration<double> time(static_cast<double>(bytes) * cost * fill * fill);
   return time < kNever ? std::chrono::duration_cast<Nanos>(time) : kNever;
 }
 
-void Backlog::measure(std::size_t bytes, TimePoint now) {
-  const bool has_plain_writes = now - kPlainWritesExpectedFor < plain_write_at_;
-  window_ = has_plain_writes ? kWindowBesidePlainWrites : kWindow;
-  const Nanos passed = now - std::exchange(measured_at_, now);
-  stored_bytes_ = stored_bytes_ * std::exp(-passed / window_) + static_cast<double>(bytes);
-  usual_bytes_ = usual_bytes_ * std::exp(-passed / kUsualFor) + static_cast<double>(bytes);
+bool Backlog::may_send_extra(TimePoint now) const {
+  const double work =
+      static_cast<double>(pipeline_.unexecuted_bytes()) * cost_.seconds_per_byte(now);
+  // A backlog is to stay on disk.
+  return work < (requests_ > 0 ? kUsualWork : kWorkMax);
 }
 
 bool Backlog::has_capacity(std::size_t bytes) const {
@@ -68,16 +44,16 @@ bool Backlog::has_capacity(std::size_t bytes) const {
 }
 
 bool Backlog::admits(std::size_t bytes, TimePoint now) const {
-  return has_capacity(bytes) && paced_to_ + time_for(bytes) <= now;
+  return has_capacity(bytes) && paced_to_ + time_for(bytes, now) <= now;
 }
 
 bool Backlog::may_grow(bool is_target_busy_with_other_writes, TimePoint now) const {
   return is_stalled_ || credit_ >= kStoredPerAdmitted ||
-         (is_target_busy_with_other_writes && now - measured_at_ >= kHeldUpAfter);
+         (is_target_busy_with_other_writes && now - delivered_at_ >= kHeldUpAfter);
 }
 
 void Backlog::note_accepted(std::size_t bytes, TimePoint now) {
-  const TimePoint paced_to = paced_to_ + time_for(bytes);
+  const TimePoint paced_to = paced_to_ + time_for(bytes, now);
   if (has_capacity(bytes) && paced_to <= now) {
     paced_to_ = std::max(paced_to, now - kBurstMax);
   } else {
@@ -96,8 +72,10 @@ void Backlog::pop(std::size_t bytes) {
   bytes_ = --requests_ == 0 ? 0 : bytes_ - std::min<std::uint64_t>(bytes_, bytes);
 }
 
-void Backlog::delivered(std::uint64_t requests, bool is_replay) {
-  is_catching_up_ = (is_catching_up_ || is_replay || last_failure_ != Code::kOk) && fill() >= 1;
+void Backlog::delivered(std::uint64_t requests, bool is_replay, TimePoint now) {
+  delivered_at_ = now;
+  is_catching_up_ = (is_catching_up_ || is_replay || last_failure_ != Code::kOk) &&
+                    unexecuted_bytes() * cost_.seconds_per_byte(now) >= kWorkMax / 2;
   last_failure_ = Code::kOk;
   is_stalled_ = false;
   const bool has_excess = is_replay || is_catching_up_ ||

@@ -16,80 +16,75 @@ using namespace std::chrono_literals;
 constexpr std::chrono::nanoseconds kBackoffMin = 20ms;
 constexpr std::chrono::nanoseconds kBackoffMax = 1s;
 
-// A paced addition takes this part of the free space, which so lasts through a pause of seconds.
-constexpr std::size_t kPacedParts = 64;
-// One is applied while the next one is replicated.
-constexpr std::size_t kMergedSentMax = 2;
+constexpr std::size_t kRequestsPerFailure = 64;
+// A leader that needs longer than this node for a batch is not just committing late.
+constexpr std::chrono::nanoseconds kOverdueAfter = 2s;
 
 }  // namespace
 
-std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t merged_bytes) const {
+std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t bytes_with_extra) const {
   if (in_flight_.empty()) return Slot{.bytes_max = bytes_after_deferral_.value_or(SIZE_MAX)};
-  if (bytes_after_deferral_) return std::nullopt;
-  std::size_t statements = 0;
-  for (const InFlightBatch& each : in_flight_) {
-    // After a lost batch, no later one could be applied.
-    if (each.in_vain || (!each.awaits_answer && !each.is_open && merged_bytes == 0))
-      return std::nullopt;
-    statements += each.statements;
-  }
-  if (statements >= limits_.statements) return std::nullopt;
-  // Clients that wait would close any number of small batches.
-  if (in_flight_.size() >= 2 * limits_.batches && !has_open_batch()) return std::nullopt;
-  const bool has_capacity = in_flight_.size() < limits_.batches && bytes_ < limits_.bytes;
-  // One merged batch is applied while the next one fills.
-  if (bytes_ < 2 * merged_bytes || (has_capacity && !has_open_batch())) return Slot();
-  const std::size_t space = (limits_.batches + 1) * merged_bytes;
-  if (bytes_ >= space) return std::nullopt;
-  return Slot{added_at_ + kPace, (space - bytes_) / kPacedParts};
+  // After a lost batch, no later one could be applied.
+  const bool is_lost = std::ranges::any_of(
+      in_flight_, [](const InFlightBatch& each) { return each.in_vain || !each.awaits_answer; });
+  if (is_lost || bytes_after_deferral_ || statements_ >= limits_.statements) return std::nullopt;
+  if (in_flight_.size() < limits_.batches && bytes_ < limits_.bytes) return Slot();
+  const bool may_add = bytes_ < bytes_with_extra && !has_many_failures_ &&
+                       std::max(statements_, requests_) < limits_.statements / 2;
+  return may_add ? std::optional(Slot{added_at_ + kExtraEvery}) : std::nullopt;
 }
 
-void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint now,
-                   std::size_t merged_bytes) {
-  CHECK(next_slot(merged_bytes) && !requests.empty());
-  const std::uint64_t first = requests.front().number;
-  CHECK(last_added_ == 0 || first == last_added_ + 1);
-  std::size_t bytes = 0;
-  std::size_t statements = 0;
-  bool is_awaited = false;
+void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint now) {
+  CHECK(next_slot(SIZE_MAX) && !requests.empty());
+  InFlightBatch& added = in_flight_.emplace_back();
+  added.first = requests.front().number;
+  CHECK(last_added_ == 0 || added.first == last_added_ + 1);
+  added.is_awaited = added.first <= awaited_;
   for (const Request& each : requests) {
-    bytes += each.encoded.size();
-    statements += each.statements;
-    is_awaited |= each.is_awaited;
+    added.bytes += each.encoded.size();
+    added.statements += each.statements;
+    added.is_awaited |= each.is_awaited;
   }
-  if (has_open_batch()) {
-    InFlightBatch& open = in_flight_.back();
-    open.is_open = open.bytes + bytes <= merged_bytes &&
-                   open.statements + statements <= limits_.statements / limits_.batches;
-  }
-  last_added_ = requests.back().number;
-  added_at_ = now;
-  requests_ += requests.size();
-  bytes_ += bytes;
-  if (applied_ == 0) applied_ = committed_ = first - 1;
-  if (has_open_batch()) {
-    std::ranges::move(requests, std::back_inserter(in_flight_.back().requests));
-    in_flight_.back().is_merged = true;
-  } else {
-    InFlightBatch& added = in_flight_.emplace_back();
-    added.first = first;
-    added.requests = std::move(requests);
-    added.arrived = arrived;
-    added.taken = now;
-  }
-  InFlightBatch& last = in_flight_.back();
-  last.bytes += bytes;
-  last.statements += statements;
-  last.is_open = last.bytes < merged_bytes && !is_awaited && !bytes_after_deferral_;
+  added.requests = std::move(requests);
+  added.arrived = arrived;
+  added.taken = added_at_ = now;
+  last_added_ = added.last();
+  requests_ += added.requests.size();
+  bytes_ += added.bytes;
+  statements_ += added.statements;
+  if (applied_ == 0) applied_ = committed_ = added.first - 1;
+  count_unexecuted(now);
 }
 
-void Pipeline::close_through(std::uint64_t number) {
-  if (has_open_batch() && in_flight_.back().first <= number) in_flight_.back().is_open = false;
+void Pipeline::await(std::uint64_t number) {
+  awaited_ = std::max(awaited_, number);
+  for (InFlightBatch& each : in_flight_)
+    each.is_awaited |= each.first <= number && number <= each.last();
+}
+
+bool Pipeline::executed(std::uint64_t last, std::size_t bytes_with_extra, TimePoint now) {
+  executed_ = std::max(executed_, last);
+  const auto next = std::ranges::upper_bound(in_flight_, last, {}, &InFlightBatch::first);
+  if (next == in_flight_.begin()) return false;
+  InFlightBatch& batch = *std::prev(next);
+  // The leader proposes the rest of a split batch only afterwards.
+  if (last != batch.last()) return last < batch.last();
+  batch.executed_at = now;
+  count_unexecuted(now);
+  if (batch.is_awaited) return true;
+  return next == in_flight_.end() ? !next_slot(bytes_with_extra) : next->in_vain;
+}
+
+void Pipeline::count_unexecuted(TimePoint now) {
+  unexecuted_bytes_ = 0;
+  for (const InFlightBatch& each : in_flight_) {
+    if (!each.executed_at || now - *each.executed_at > kOverdueAfter)
+      unexecuted_bytes_ += each.bytes;
+  }
 }
 
 std::optional<std::size_t> Pipeline::first_unsent() const {
-  for (std::size_t i = 0; i < std::min(in_flight_.size(), limits_.batches); i++) {
-    if (in_flight_[i].is_merged && i >= kMergedSentMax) break;
+  for (std::size_t i = 0; i < in_flight_.size(); i++) {
     if (in_flight_[i].awaits_answer) continue;
     if (i > 0 && (in_flight_[i].was_sent || bytes_after_deferral_)) break;
     return i;
@@ -98,11 +93,7 @@ std::optional<std::size_t> Pipeline::first_unsent() const {
 }
 
 std::optional<TimePoint> Pipeline::due() const {
-  const std::optional<std::size_t> position = first_unsent();
-  if (!position) return std::nullopt;
-  const InFlightBatch& next = in_flight_[*position];
-  if (!next.is_open) return not_before_;
-  return std::max(not_before_, std::min(next.taken + kOpenMax, added_at_ + kOpenIdleMax));
+  return first_unsent() ? std::optional(not_before_) : std::nullopt;
 }
 
 std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_t level) {
@@ -111,7 +102,7 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_
   const bool is_repeated = std::exchange(next.was_sent, true);
   next.was_first = &next == &in_flight_.front();
   next.awaits_answer = true;
-  next.in_vain = next.is_open = false;
+  next.in_vain = false;
   next.asks = next.here.has_value();
   if (next.here) return Send{next.first, {}, next.here->index};
   return Send{next.first, encode_batch(next.requests, level, next.refusal), std::nullopt,
@@ -149,10 +140,16 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   applied_ = std::max(applied_, flight->last());
   committed_ = std::max(committed_, applied_);
   adapt_to_deferrals(flight->bytes, outcome);
+  const auto failures = std::ranges::count_if(
+      outcome.results, [](const command::RequestResult& each) { return !each.ok(); });
+  has_many_failures_ =
+      static_cast<std::size_t>(failures) * kRequestsPerFailure > flight->requests.size();
   CompletedBatch completed{std::move(flight->requests), std::move(outcome), now - flight->taken};
   requests_ -= completed.requests.size();
   bytes_ -= flight->bytes;
+  statements_ -= flight->statements;
   in_flight_.erase(flight);
+  count_unexecuted(now);
   backoff_ = {};
   not_before_ = {};
   return completed;
@@ -213,7 +210,7 @@ std::vector<Request> Pipeline::take_all() {
     for (Request& request : each.requests) left.push_back(std::move(request));
   }
   in_flight_.clear();
-  requests_ = bytes_ = 0;
+  requests_ = bytes_ = unexecuted_bytes_ = statements_ = 0;
   return left;
 }
 

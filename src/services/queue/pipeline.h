@@ -28,11 +28,10 @@ namespace rqlite::queue {
 // Each attempt is a copy in the log. So after a deferral, one batch is in flight at a time, of half
 // the size. That size grows with each batch that needs only one entry, until it is no limit.
 //
-// Merging: for a target that wants large batches, the last batch stays open, and takes in the next
-// ones until it has `merged_bytes`. Large batches complete seldom, so additions are paced when they
-// pile up: one in each kPace, with a part of the space that is left. Clients thus slow down evenly,
-// and go on while the target is held up. Linearizable reads and the writes of other nodes wait for
-// all that is in the log, so a merged batch is sent only when at most one batch is ahead of it.
+// Extra batches: a target that commits late (replica/apply/late_commit.h) answers only about once a
+// second, and not at all during a snapshot. So there may be more batches than Limits says: a full
+// one at any time, and others every kExtraEvery. That ends while many requests fail, because the
+// replicated state keeps only 10,000 failures of a stream for a batch that is sent again.
 //
 // Has no thread, lock or clock. Not thread-safe.
 class Pipeline {
@@ -68,22 +67,27 @@ class Pipeline {
 
   explicit Pipeline(Limits limits) : limits_(limits) {}
 
-  static constexpr std::chrono::milliseconds kPace{10};
-  // An open batch is sent after this time, or when nothing was added for the second.
-  static constexpr std::chrono::milliseconds kOpenMax{1000};
-  static constexpr std::chrono::milliseconds kOpenIdleMax{50};
+  // Each batch in flight takes a connection to a remote leader.
+  static constexpr std::chrono::milliseconds kExtraEvery{30};
 
   // When the next batch may be added, and its size; nullopt if another one must complete first.
   struct Slot {
-    TimePoint from = TimePoint::min();
+    TimePoint from = TimePoint::min();  // a full batch need not wait for it
     std::size_t bytes_max = SIZE_MAX;
   };
-  [[nodiscard]] std::optional<Slot> next_slot(std::size_t merged_bytes = 0) const;
+  // Extra batches may be added while all batches together have less than `bytes_with_extra`.
+  [[nodiscard]] std::optional<Slot> next_slot(std::size_t bytes_with_extra = 0) const;
   // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: it has a slot.
-  void add(std::vector<Request> requests, TimePoint arrived, TimePoint now,
-           std::size_t merged_bytes = 0);
-  // Makes the open batch due if it has a request up to `number`.
-  void close_through(std::uint64_t number);
+  void add(std::vector<Request> requests, TimePoint arrived, TimePoint now);
+
+  // Somebody waits for this request, which need not be added yet.
+  void await(std::uint64_t number);
+  // This node has executed the requests up to `last`, but may commit them late. Returns whether
+  // somebody waits for that: a client, or the pipeline before it can send more.
+  bool executed(std::uint64_t last, std::size_t bytes_with_extra, TimePoint now);
+  [[nodiscard]] std::uint64_t executed_to() const { return executed_; }
+  // Of the batches that the leader has yet to execute, as far as this node can tell.
+  [[nodiscard]] std::size_t unexecuted_bytes() const { return unexecuted_bytes_; }
 
   // When the next batch must be sent; nullopt if none is waiting for that.
   [[nodiscard]] std::optional<TimePoint> due() const;
@@ -150,30 +154,33 @@ class Pipeline {
     std::size_t statements = 0;
     bool was_sent = false;
     bool was_first = false;  // at the last attempt
-    bool is_merged = false;
-    bool is_open = false;  // it was never sent, and takes in later requests
+    bool is_awaited = false;
+    std::optional<TimePoint> executed_at;  // by this node
 
     [[nodiscard]] std::uint64_t last() const { return first + requests.size() - 1; }
   };
-  [[nodiscard]] bool has_open_batch() const {
-    return !in_flight_.empty() && in_flight_.back().is_open;
-  }
-  // The position of the next batch to send; nullopt if it is beyond Limits, or there is none.
+  // The position of the next batch to send; nullopt if there is none.
   [[nodiscard]] std::optional<std::size_t> first_unsent() const;
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
   CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
                           TimePoint now);
   void adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome);
+  void count_unexecuted(TimePoint now);
 
   const Limits limits_;
   std::deque<InFlightBatch> in_flight_;
   std::size_t requests_ = 0;
-  std::size_t bytes_ = 0;                            // of the batches
+  std::size_t bytes_ = 0;  // of the batches
+  std::size_t unexecuted_bytes_ = 0;
+  std::size_t statements_ = 0;
+  bool has_many_failures_ = false;                   // in the last completed batch
   std::optional<std::size_t> bytes_after_deferral_;  // the limit for a batch
   std::chrono::nanoseconds backoff_{};
   TimePoint not_before_{};
   TimePoint added_at_;  // of the last addition
   std::uint64_t last_added_ = 0;
+  std::uint64_t awaited_ = 0;
+  std::uint64_t executed_ = 0;
   std::uint64_t applied_ = 0;
   std::uint64_t committed_ = 0;
 };

@@ -48,9 +48,7 @@ WriteQueue::WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSin
       numbers_(std::move(numbers)),
       batcher_(limits.waiting),
       pipeline_(limits.under_way),
-      backlog_(batcher_, pipeline_, limits.waiting),
-      // Only the spool keeps an open batch through a crash.
-      merging_(limits.merges && spool_.is_enabled() ? limits.waiting.batch_bytes_max : 0) {
+      backlog_(batcher_, pipeline_, cost_, limits.waiting) {
   if (spooler_) spooler_->attach(*this, target);
   target_.listen(this);
 }
@@ -89,12 +87,10 @@ Status WriteQueue::has_space(std::size_t bytes, TimePoint now) const {
 
 void WriteQueue::enqueue(Request request, TimePoint now) {
   if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds(clock_);
-  // After a pause, the rate of an earlier load says nothing about this one.
-  if (is_idle()) backlog_.measure(0, now);
+  if (is_idle()) backlog_.note_start(now);
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
   request.is_awaited |= request.waiter != nullptr;
-  if (request.is_awaited) merging_.note_waiter(now);
   counts_.count_accepted(request);
   if (request.resends != 0) dead_letters().note_resent(request.resends);
   if (spool_.append({request.number, request.accepted_ms, request.encoded, request.resends,
@@ -113,6 +109,12 @@ void WriteQueue::enqueue(Request request, TimePoint now) {
 void WriteQueue::set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
   flush_to_ = std::max(flush_to_, number);
   waiters_.emplace(number, std::move(waiter));
+  await(number);
+}
+
+void WriteQueue::await(std::uint64_t number) {
+  pipeline_.await(number);
+  needs_commit_ |= pipeline_.applied_to() < number && number <= pipeline_.executed_to();
 }
 
 // While there is a backlog, only the spooler adds to the batcher, so all that it reads will fit.
@@ -137,7 +139,7 @@ void WriteQueue::on_spooler_progress(std::vector<Request> requests,
       batcher_.push(std::move(each), arrived);
     }
     if (replay.requests < replay_.requests)
-      backlog_.delivered(replay_.requests - replay.requests, !replay.is_done);
+      backlog_.delivered(replay_.requests - replay.requests, !replay.is_done, now);
     if (replay.failure != Code::kOk) backlog_.failed(replay.failure, now);
     applied_index_ = std::max(applied_index_, replay.applied_index);
     replay_ = replay;
@@ -169,7 +171,7 @@ Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& 
     const std::optional<std::uint64_t> next = admissions_.empty() ? numbers_.next() : std::nullopt;
     if (!next) return Status(Code::kFull, "queue is full");
     number = *next;
-    const std::optional<Pipeline::Slot> slot = next_slot();
+    const std::optional<Pipeline::Slot> slot = next_slot(now);
     const std::optional<TimePoint> before = batch_due(slot);
     enqueue({number, std::move(encoded), std::move(waiter), statements}, now);
     const std::optional<TimePoint> due = batch_due(slot);
@@ -230,7 +232,7 @@ std::uint64_t WriteQueue::flush() {
   {
     MutexLock lock(mutex_);
     last = flush_to_ = std::max(accepted_, epoch_ - 1);
-    backlog_.note_plain_write(clock_.now());
+    await(last);
   }
   send_due();
   return last;
@@ -253,6 +255,8 @@ std::uint64_t WriteQueue::when_settled(std::uint64_t number, std::function<void(
                      (spooler_ && spooler_->is_replayed(number));
     if (own && number > settled_to() && !drained_ && !stopping_) {
       settling_.emplace(number, Settling{++tickets_, std::move(settled)});
+      await(number);
+      if (needs_commit_) changed_.notify_one();
       return tickets_;
     }
   }
@@ -344,9 +348,16 @@ std::optional<TimePoint> WriteQueue::due() {
 }
 
 // The first batch of this start ends all earlier streams, so it waits for the replay.
-std::optional<Pipeline::Slot> WriteQueue::next_slot() const {
+std::optional<Pipeline::Slot> WriteQueue::next_slot(TimePoint now) const {
   if (!replay_.is_done || waits_for_dead_letters()) return std::nullopt;
-  return pipeline_.next_slot(merging_.bytes());
+  if (const std::optional<Pipeline::Slot> usual = pipeline_.next_slot()) return usual;
+  return backlog_.may_send_extra(now) ? pipeline_.next_slot(bytes_with_extra()) : std::nullopt;
+}
+
+// At earlier levels, the leader cannot tell so many batches apart during a preflight.
+std::size_t WriteQueue::bytes_with_extra() const {
+  return command::has_tentative_entries(target_.cluster_level()) ? target_.in_flight_bytes_max()
+                                                                 : 0;
 }
 
 bool WriteQueue::admits_somebody(TimePoint now) const {
@@ -359,8 +370,9 @@ std::optional<TimePoint> WriteQueue::next_event() const {
   auto consider = [&next](std::optional<TimePoint> time) { next = earlier(next, time); };
   if (numbers_.wants_extension()) consider(extend_at_);
   if (!sending_ && !drained_) {
+    if (needs_commit_) return TimePoint::min();
     consider(pipeline_.due());
-    consider(batch_due(next_slot()));
+    consider(batch_due(next_slot(clock_.now())));
   }
   consider(admissions_.next_deadline());
   if (admissions_.empty() || numbers_.exhausted()) return next;
@@ -377,7 +389,10 @@ std::optional<TimePoint> WriteQueue::batch_due(const std::optional<Pipeline::Slo
   // While requests wait for space or in the spool, do not wait for a batch to fill.
   const bool is_urgent = !admissions_.empty() || backlog_.requests() > 0 || is_flushing();
   const std::optional<TimePoint> due = is_urgent ? batcher_.oldest() : batcher_.due();
-  return due ? std::optional(std::max(*due, slot->from)) : std::nullopt;
+  const bool is_full =
+      2 * batcher_.requests() >= limits_.waiting.capacity ||
+      batcher_.bytes() >= std::min(kBacklogBatchBytes, limits_.waiting.bytes_max / 2);
+  return due && !is_full ? std::max(*due, slot->from) : due;
 }
 
 bool WriteQueue::is_flushing() const {
@@ -452,6 +467,7 @@ void WriteQueue::refuse_new() {
     MutexLock lock(mutex_);
     draining_ = true;
     batcher_.drain();
+    await(accepted_);
     refused = admissions_.take_all();
     counts_.refused_stopping += refused.size();
   }

@@ -15,7 +15,7 @@
 #include "services/queue/admission_queue.h"
 #include "services/queue/backlog.h"
 #include "services/queue/batcher.h"
-#include "services/queue/merge_policy.h"
+#include "services/queue/execution_cost.h"
 #include "services/queue/pipeline.h"
 #include "services/queue/report.h"
 #include "services/queue/sequence_numbers.h"
@@ -49,7 +49,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
     Pipeline::Limits under_way;
     // With a spool, requests wait only there while those in the batcher have this size.
     std::size_t memory_bytes = 1 << 20;
-    bool merges = true;  // batches, if the target wants larger ones: see Pipeline
   };
 
   // `target` must outlive the queue and all its writes. Without a spooler, nothing is kept on disk.
@@ -164,7 +163,11 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
       REQUIRES(mutex_);
   [[nodiscard]] bool is_flushing() const REQUIRES(mutex_);
   // Whether a new batch may follow those in flight.
-  [[nodiscard]] std::optional<Pipeline::Slot> next_slot() const REQUIRES(mutex_);
+  [[nodiscard]] std::optional<Pipeline::Slot> next_slot(TimePoint now) const REQUIRES(mutex_);
+  // See Pipeline::next_slot().
+  [[nodiscard]] std::size_t bytes_with_extra() const;
+  // Keeps the leader from committing this request late.
+  void await(std::uint64_t number) REQUIRES(mutex_);
   // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
   [[nodiscard]] Status has_space(std::size_t bytes, TimePoint now) const REQUIRES(mutex_);
   // All requests up to this number are settled.
@@ -196,6 +199,9 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void finish_answers(CompletedBatch answers) EXCLUDES(mutex_);
   void answer_applied_here() EXCLUDES(mutex_);
   void on_failed(std::uint64_t first, const Status& why) EXCLUDES(mutex_);
+  void on_stream_begins(std::size_t bytes) override EXCLUDES(mutex_);
+  bool on_stream_executed(std::uint64_t epoch, std::uint64_t last, raft::Index index,
+                          bool is_proposer) override EXCLUDES(mutex_);
   void on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,
                          std::vector<command::RequestResult> results) override EXCLUDES(mutex_);
   // Fails all remaining waiters. `is_spooled`: the spool is synced.
@@ -220,12 +226,14 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   SequenceNumbers numbers_ GUARDED_BY(mutex_);
   Batcher batcher_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
+  ExecutionCost cost_ GUARDED_BY(mutex_);
   Backlog backlog_ GUARDED_BY(mutex_);
   // The waiters that are not with their requests: those of the backlog, and those that came later.
   std::map<std::uint64_t, std::unique_ptr<Waiter>> waiters_ GUARDED_BY(mutex_);
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
   Replay::Progress replay_ GUARDED_BY(mutex_);
-  MergePolicy merging_ GUARDED_BY(mutex_);
+  raft::Index executed_index_ GUARDED_BY(mutex_);  // of the last batch that this node has executed
+  bool needs_commit_ GUARDED_BY(mutex_) = false;  // the leader must hear that somebody waits for it
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {
     std::uint64_t ticket;

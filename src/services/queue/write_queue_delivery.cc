@@ -43,6 +43,12 @@ void WriteQueue::send_due() {
       }
       mutex_.lock();
     }
+    if (std::exchange(needs_commit_, false) && !drained_ && !stopping_) {
+      const raft::Index index = executed_index_;
+      mutex_.unlock();
+      target_.confirm(index, replica::on_done([](const Status&) {}));
+      mutex_.lock();
+    }
     sending_ = false;
     completed_.notify_all();
     const std::optional<TimePoint> next = next_event();
@@ -55,16 +61,11 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (drained_ || stopping_) return std::nullopt;
   const TimePoint now = clock_.now();
   const std::uint32_t level = target_.cluster_level();
-  const bool has_backlog = backlog_.requests() > limits_.waiting.capacity;
-  // The window must hold the batch that is applied, and the next one.
-  const std::size_t wanted = std::min(target_.batch_bytes_wanted(), backlog_.window_bytes() / 2);
-  merging_.update({wanted, level, has_backlog}, now);
-  pipeline_.close_through(draining_ ? accepted_ : flush_to_);
   if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
     if (again->is_repeated) counts_.resends++;
     return again;
   }
-  const std::optional<Pipeline::Slot> slot = next_slot();
+  const std::optional<Pipeline::Slot> slot = next_slot(now);
   const std::optional<TimePoint> due = batch_due(slot);
   if (!due || *due > now) return std::nullopt;
   Batch batch = batcher_.take(slot->bytes_max);
@@ -72,12 +73,7 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
   if (backlog_.requests() > 0) spooler_->wake();
   counts_.count_sent(batch, now);
-  const std::size_t merged_bytes = merging_.bytes();
-  merging_.note_added(batch.requests);
-  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now, merged_bytes);
-  // A batch that took its whole timeout to fill shows that no heavy load is to come.
-  const bool stays_open = merging_.bytes() > 0 && !draining_ && batch.reason == FlushReason::kSize;
-  pipeline_.close_through(stays_open ? flush_to_ : accepted_);
+  pipeline_.add(std::move(batch.requests), batch.arrived.front(), now);
   return pipeline_.next_to_send(now, level);
 }
 
@@ -103,10 +99,7 @@ WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch co
   applied_index_ = std::max(applied_index_, completed.outcome.index);
   std::vector<Request>& requests = completed.requests;
   completed.outcome.results.resize(requests.size());
-  std::size_t bytes = 0;
-  for (const Request& each : requests) bytes += each.encoded.size();
-  backlog_.measure(bytes, clock_.now());
-  backlog_.delivered(requests.size(), false);
+  backlog_.delivered(requests.size(), false, clock_.now());
   const std::uint64_t first = requests.front().number;
   for (auto each = waiters_.lower_bound(first);
        each != waiters_.end() && each->first <= requests.back().number;
@@ -124,7 +117,6 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
     spooler_->log_errors(completed.outcome.results[i]);
     add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
-  merging_.note_completed(completed.requests, failures.size(), clock_.now());
   spooler_->completed(std::move(failures), pipeline_.completed_to());
   if (spool_.lacks_spare()) spooler_->wake();
 }
@@ -142,6 +134,29 @@ void WriteQueue::finish_answers(CompletedBatch answers) {
   answering_--;
   // Notify under the lock: once drain() sees the change, the queue may be destroyed.
   completed_.notify_all();
+}
+
+void WriteQueue::on_stream_begins(std::size_t bytes) {
+  MutexLock lock(mutex_);
+  cost_.begin(bytes, clock_.now());
+}
+
+bool WriteQueue::on_stream_executed(std::uint64_t epoch, std::uint64_t last, raft::Index index,
+                                    bool is_proposer) {
+  MutexLock lock(mutex_);
+  const TimePoint now = clock_.now();
+  cost_.end(now);
+  executed_index_ = index;
+  const bool is_own_start = epoch == epoch_;
+  // The replay of an earlier start sends one batch at a time.
+  const bool is_awaited =
+      is_own_start ? pipeline_.executed(last, bytes_with_extra(), now) : !replay_.is_done;
+  needs_commit_ |= is_awaited && !is_proposer;
+  const bool may_have_slot =
+      pipeline_.batches() >= limits_.under_way.batches && batcher_.requests() > 0;
+  if (needs_commit_ || may_have_slot) changed_.notify_one();
+  // Most entries of earlier starts come from the log at a restart, which should be quick.
+  return is_awaited && (is_own_start || is_proposer);
 }
 
 void WriteQueue::on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,

@@ -55,6 +55,7 @@ void GroupApply::start(std::vector<Work> work, bool with_effects, More more) {
   CHECK(next_ == items_.size());
   work_ = std::move(work);
   more_ = std::move(more);
+  has_no_more_ = false;
   with_effects_ = with_effects;
   written_bytes_before_ = writer_.written_bytes_max();
   items_.clear();
@@ -78,11 +79,9 @@ void GroupApply::add_items(std::size_t work) {
 
 bool GroupApply::has_item(std::size_t at) {
   if (at < items_.size()) return true;
-  std::optional<Work> next = more_ ? more_() : std::nullopt;
-  if (!next) {
-    more_ = nullptr;
-    return false;
-  }
+  std::optional<Work> next = more_ && !has_no_more_ ? more_() : std::nullopt;
+  has_no_more_ = !next;
+  if (!next) return false;
   work_.push_back(*std::move(next));
   add_items(work_.size() - 1);
   return true;
@@ -107,6 +106,7 @@ void GroupApply::forget_changes() {
 }
 
 void GroupApply::abandon() {
+  CHECK(!is_open());
   forget_changes();
   work_.clear();
   more_ = nullptr;
@@ -115,11 +115,20 @@ void GroupApply::abandon() {
   runner_.abandon();
 }
 
-Status GroupApply::run() {
-  if (!ahead_) RETURN_IF_ERROR(writer_.hold_commits());
-  Status status = ahead_ ? take_over_run_ahead() : Status();
-  if (status.ok()) status = run_items();
-  if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
+Status GroupApply::run(const std::function<bool()>& stays_open) {
+  Status status;
+  if (const std::optional<Group> group = std::exchange(open_group_, std::nullopt)) {
+    has_no_more_ = false;
+    status = continue_group(*group, SIZE_MAX, stays_open);
+  } else if (ahead_) {
+    status = take_over_run_ahead();
+  } else {
+    RETURN_IF_ERROR(writer_.hold_commits());
+  }
+  if (status.ok()) status = run_items(stays_open);
+  if (!is_open()) {
+    if (Status published = writer_.publish(); !published.ok()) status = std::move(published);
+  }
   writer_.running().end();
   return status;
 }
@@ -238,15 +247,15 @@ Status GroupApply::in_running_request(const Status& error) {
   return request ? Status(error.code(), error.text() + ", in request " + request->name()) : error;
 }
 
-Status GroupApply::run_items() {
-  while (has_item(next_)) {
+Status GroupApply::run_items(const std::function<bool()>& stays_open) {
+  while (!is_open() && has_item(next_)) {
     const Item& first = items_[next_];
     if (first.has_request) {
       RETURN_IF_ERROR(writer_.set_up_for(header_of(first)));
       // A higher level counts more as a change of the session.
       if (writer_.connection().session_changed()) RETURN_IF_ERROR(writer_.reconnect());
     }
-    RETURN_IF_ERROR(is_groupable(first) ? run_group(SIZE_MAX) : run_alone(next_ + 1));
+    RETURN_IF_ERROR(is_groupable(first) ? run_group(SIZE_MAX, stays_open) : run_alone(next_ + 1));
   }
   return {};
 }
@@ -277,14 +286,17 @@ bool GroupApply::may_share_transaction(const command::Header& header, BytesView 
   return !header.spare_bytes && !header.is_open && runner_.is_groupable(request);
 }
 
-Status GroupApply::run_group(std::size_t end) {
-  const Result<Writer::Mark> marked = writer_.mark();
-  if (!marked.ok()) return marked.error();
-  const Writer::Mark& mark = *marked;
-  sqlite::Connection& connection = writer_.connection();
-  const sqlite::Error begun = connection.execute_prepared("BEGIN");
-  if (!begun.ok()) return give_up(mark, next_, sqlite::status_of(begun, "apply"));
-  std::size_t at = next_;
+Status GroupApply::run_group(std::size_t end, const std::function<bool()>& stays_open) {
+  const Result<Writer::Mark> mark = writer_.mark();
+  if (!mark.ok()) return mark.error();
+  const sqlite::Error begun = writer_.connection().execute_prepared("BEGIN");
+  if (!begun.ok()) return give_up(*mark, next_, sqlite::status_of(begun, "apply"));
+  return continue_group({*mark, next_}, end, stays_open);
+}
+
+Status GroupApply::continue_group(Group group, std::size_t end,
+                                  const std::function<bool()>& stays_open) {
+  auto& [mark, at] = group;
   // run() has checked the first.
   while (at == next_ ||
          (at < end && at - next_ < options_.group_max && has_item(at) && fits(items_[at]))) {
@@ -317,7 +329,11 @@ Status GroupApply::run_group(std::size_t end) {
         return run_alone(at);
     }
   }
-  const sqlite::Error committed = connection.commit();
+  if (at == items_.size() && has_no_more_ && stays_open && stays_open()) {
+    open_group_ = group;
+    return {};
+  }
+  const sqlite::Error committed = writer_.commit();
   if (!committed.ok()) {
     const Status error = sqlite::status_of(committed, "apply");
     const bool is_one_request = at - next_ == 1 && items_[next_].has_request;

@@ -39,8 +39,8 @@ class GroupApply {
     // The entry has deferred a request, and has ended after the requests that have `results`.
     bool is_deferred = false;
   };
-  // Returns the next entry, or nullopt at the end. It is called once all earlier ones have run,
-  // perhaps before they are committed, and not after one that is deferred.
+  // Returns the next entry, or nullopt at the end of this run(). It is called once all earlier ones
+  // have run, perhaps before they are committed, and not after one that is deferred.
   using More = std::function<std::optional<Work>()>;
 
   // Each commit writes all changed pages again, so only the caller's batch ends a group.
@@ -66,10 +66,17 @@ class GroupApply {
     return writer_.written_bytes_max() - written_bytes_before_;
   }
 
+  // Of their errors and returned rows.
+  [[nodiscard]] std::uint64_t result_bytes() const { return result_bytes_; }
+
   // Returns ok once all entries are committed. Otherwise this node had an error. If can_retry(),
   // the next call continues with the request that failed, of which nothing is left. If not, only a
   // restart, which replays the log, can go on. Readers see the changes when the call returns.
-  Status run();
+  //
+  // If the entries end within a group and `stays_open` returns true, that is not committed, and
+  // readers see nothing yet. The next run() continues it, and nothing else may use the writer.
+  Status run(const std::function<bool()>& stays_open = {});
+  [[nodiscard]] bool is_open() const { return open_group_.has_value(); }
   [[nodiscard]] bool can_retry() const { return writer_.is_open(); }
 
   // Runs the request of an open entry, between two rounds, until it ends or `must_stop` returns
@@ -84,11 +91,12 @@ class GroupApply {
   // Undoes that run, if there is one. An error is final.
   Status undo_run_ahead();
 
-  // Drops unfinished entries. Only committed changes stay in the database.
+  // Drops unfinished entries. Only committed changes stay in the database. Precondition: not open.
   void abandon();
 
-  // Precondition for both: run() returned ok.
+  // The entries so far. Their results may change until they are committed.
   [[nodiscard]] std::vector<Work>& work() { return work_; }
+  // Precondition: run() has committed them.
   std::vector<Work> take();
 
  private:
@@ -105,6 +113,12 @@ class GroupApply {
     Writer::Mark mark;
     command::RequestResult result;
     bool with_effects;
+  };
+
+  // A transaction of the items from `next_` on.
+  struct Group {
+    Writer::Mark mark;
+    std::size_t at;  // the first item that has not run
   };
 
   void add_items(std::size_t work);
@@ -124,8 +138,9 @@ class GroupApply {
   [[nodiscard]] bool fits(const Item& item) {
     return is_groupable(item) && (!item.has_request || writer_.is_set_up_for(header_of(item)));
   }
-  Status run_items();
-  Status run_group(std::size_t end);
+  Status run_items(const std::function<bool()>& stays_open);
+  Status run_group(std::size_t end, const std::function<bool()>& stays_open = {});
+  Status continue_group(Group group, std::size_t end, const std::function<bool()>& stays_open);
   Status run_alone(std::size_t end);
   // Ends the item `next_`, which has run alone since `mark`.
   Status end_alone(const Writer::Mark& mark);
@@ -161,12 +176,14 @@ class GroupApply {
   RequestRunner runner_;
   std::vector<Work> work_;
   More more_;
+  bool has_no_more_ = false;  // in this run()
   bool with_effects_ = false;
   std::uint64_t written_bytes_before_ = 0;
   std::vector<Item> items_;
   std::size_t next_ = 0;              // the first item that is not committed
   std::size_t long_item_ = SIZE_MAX;  // it has exceeded its first steps in a group
   std::optional<Ahead> ahead_;
+  std::optional<Group> open_group_;
   // Where the captured rows of each entry end; not committed yet.
   std::vector<std::pair<std::size_t, std::size_t>> captured_;  // an index in work_, and the place
   std::size_t committed_changes_ = 0;                          // the size of the committed ones

@@ -258,6 +258,13 @@ SessionState Writer::state() const {
   return {connection_->counters(), kept_foreign_keys_, growth_, kept_auto_vacuum_};
 }
 
+sqlite::Error Writer::commit() {
+  vfs_.gather_frames(true);
+  sqlite::Error error = connection_->commit();
+  vfs_.gather_frames(false);
+  return error;
+}
+
 Status Writer::publish() {
   // A statement that went on after a failed read may have done something else on other members.
   const Status status = vfs_.has_failed_read()

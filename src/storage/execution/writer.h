@@ -165,6 +165,8 @@ class Writer {
     std::size_t captured;
     std::int64_t entry_rewritten_bytes;
   };
+  // Commits the open transaction. After an error, only put_back() may follow.
+  sqlite::Error commit();
   // Other connections see the commits from here on only after publish().
   Status hold_commits() { return pending_.begin(*connection_); }
   Status publish();

@@ -153,9 +153,20 @@ class Store final : private Applier::Listener, private Proposer::Log {
   void listen(BatchListener* listener) {
     if (machine_) machine_->listen(listener);  // a closed store has no results
   }
-  [[nodiscard]] std::size_t batch_bytes_wanted() const { return machine_->batch_bytes_wanted(); }
+  [[nodiscard]] std::size_t in_flight_bytes_max() const {
+    return machine_->space().in_flight_bytes_max();
+  }
   [[nodiscard]] bool is_busy_with_other_writes() const {
     return machine_->writer_time().is_busy_with_other_writes(clock_.now());
+  }
+
+  // See WriterTime::of_batches().
+  [[nodiscard]] Nanos time_of_batches() const { return machine_->writer_time().of_batches(); }
+  // When the leader of an earlier term appended its last write. If this node has applied none since
+  // its start, the time of the snapshot from which it started.
+  [[nodiscard]] WallTime written_before_term() const {
+    const WallTime time = machine_->written_before_term();
+    return time != WallTime() ? time : first_snapshot_at_;
   }
 
   // See Machine::last_change().
@@ -326,6 +337,7 @@ class Store final : private Applier::Listener, private Proposer::Log {
   std::atomic<WallTime> applied_at_{};
   std::atomic<std::uint64_t> applied_term_{0};
   std::atomic<WallTime> appended_at_{};
+  WallTime first_snapshot_at_;                // constant once it is open
   bool resumed_ = false;                      // constant once it is open
   std::chrono::nanoseconds opening_took_{0};  // constant once it is open
   std::atomic<bool> writer_foreign_keys_{false};

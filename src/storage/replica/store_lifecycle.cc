@@ -326,6 +326,7 @@ void Store::make_parts(const snapshot::SnapshotRecord& record) {
       DataDirectory::Parts{files_, paths_, set_aside_, *snapshotter_, *apply_thread_, *consensus_,
                            *proposer_, *replacer_, view_, applied_, clock_},
       record, options_.consensus.retention.entries);
+  first_snapshot_at_ = directory_->last_snapshot().taken_at;
   database_.emplace(Database::Parts{*member_, view_, *proposer_, *consensus_, *apply_thread_,
                                     *applier_, *machine_, *snapshotter_, applied_, outcomes_,
                                     *readers_, staleness_, *gauge_, options_.connection,

@@ -57,11 +57,21 @@ class WriteCallback {
   [[nodiscard]] virtual OpenWrite* as_open() { return nullptr; }
 };
 
-// Receives the results of this node's queue batches that no WriteCallback waits for: another node
-// proposed them, or the callback already got kUnknown. Called on a store thread. Must not block.
+// Follows the batches of this node's queue while this node applies them. Called on a store thread.
+// Must not block.
 class BatchListener {
  public:
   virtual ~BatchListener() = default;
+  // The writer begins to execute an entry of this size.
+  virtual void on_stream_begins(std::size_t /*bytes*/) {}
+  // It has executed that entry's requests up to `last`, and may commit them late. Returns whether
+  // somebody waits for that commit. `is_proposer`: this node has proposed the entry, as the leader.
+  virtual bool on_stream_executed(std::uint64_t /*epoch*/, std::uint64_t /*last*/, raft::Index,
+                                  bool /*is_proposer*/) {
+    return true;
+  }
+  // The results of a batch that no WriteCallback waits for: another node proposed it, or the
+  // callback already got kUnknown.
   virtual void on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,
                                  std::vector<command::RequestResult> results) = 0;
 };
@@ -75,6 +85,8 @@ struct WriteOptions {
   std::optional<command::Origin> origin = std::nullopt;
   // How long its statements together may run; those that are too slow fail. Zero or less: no limit.
   Nanos timeout{0};
+  // It fails with kUnavailable, and changes nothing, unless it is a short write.
+  bool must_be_short = false;
 };
 
 // The destination of a write queue's batches.
@@ -84,9 +96,8 @@ class BatchSink {
   // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
   [[nodiscard]] virtual raft::RaftId raft_id() = 0;
   [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
-  // Up to this size, larger batches take much less work for each request; 0: they do not. From any
-  // thread, under any lock.
-  [[nodiscard]] virtual std::size_t batch_bytes_wanted() { return 0; }
+  // See Resources::in_flight_bytes_max(). From any thread, under any lock.
+  [[nodiscard]] virtual std::size_t in_flight_bytes_max() { return 0; }
   // Whether batches that take long wait for writes that are not queued. From any thread, under any
   // lock.
   [[nodiscard]] virtual bool is_busy_with_other_writes() { return false; }
@@ -98,7 +109,8 @@ class BatchSink {
   virtual void write(Bytes batch, const command::StreamPlace& place,
                      std::unique_ptr<WriteCallback> callback) = 0;
   // Calls applied(), without results, once the leader has applied everything up to `index`, which
-  // this node has applied already; or failed() if that is not known in time. From any thread.
+  // is committed; or failed() if that is not known in time. The leader then does not commit late.
+  // From any thread.
   virtual void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) = 0;
   // Once listen(nullptr) returns, the old listener is not called any more.
   virtual void listen(BatchListener* listener) = 0;

@@ -1,17 +1,8 @@
 #include "storage/snapshot/schedule.h"
 
 #include <algorithm>
-#include <chrono>
 
 namespace rqlite::snapshot {
-namespace {
-
-using namespace std::chrono_literals;
-
-// The WAL grows only to what a snapshot moves in this time, which the write queue can bridge.
-constexpr std::chrono::milliseconds kGrownHoldMax = 1s;
-
-}  // namespace
 
 bool Schedule::wants_snapshot(TimePoint now, const Backlog& backlog) const {
   if (backlog.entries == 0 || now < not_before_) return false;
@@ -20,7 +11,7 @@ bool Schedule::wants_snapshot(TimePoint now, const Backlog& backlog) const {
   if (wal_counts && backlog.wal_bytes >= urgent_wal_bytes()) return true;
   if (now < next_check_) return false;
   return backlog.entries >= options_.entries_max ||
-         (wal_counts && backlog.wal_bytes >= options_.wal_bytes_max);
+         (wal_counts && grown_wal_bytes() == 0 && backlog.wal_bytes >= options_.wal_bytes_max);
 }
 
 bool Schedule::is_for_wal(const Backlog& backlog) const {
@@ -36,12 +27,6 @@ bool Schedule::advance(TimePoint now) {
   return is_new_interval;
 }
 
-void Schedule::note_hold(std::uint64_t bytes, Nanos took) {
-  if (bytes <= options_.urgent_wal_bytes) return;
-  held_in_time_bytes_ = bytes * static_cast<std::uint64_t>(kGrownHoldMax / 1ms) /
-                        static_cast<std::uint64_t>(std::max<Nanos>(took, 1ms) / 1ms);
-}
-
 std::uint64_t Schedule::grown_wal_bytes() const {
   const bool has_grown =
       options_.grown_replay_max > Nanos(0) && grown_wal_bytes_ > options_.urgent_wal_bytes;
@@ -50,7 +35,7 @@ std::uint64_t Schedule::grown_wal_bytes() const {
 
 std::uint64_t Schedule::urgent_wal_bytes() const {
   if (replay_takes_ >= options_.grown_replay_max) return options_.urgent_wal_bytes;
-  return std::max(options_.urgent_wal_bytes, std::min(grown_wal_bytes_, held_in_time_bytes_));
+  return std::max(options_.urgent_wal_bytes, grown_wal_bytes_);
 }
 
 }  // namespace rqlite::snapshot

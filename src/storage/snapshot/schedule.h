@@ -50,8 +50,6 @@ class Schedule {
     replay_takes_ = {};
   }
   void note_new_files() { log_bytes_ = 0; }
-  // A snapshot has moved `bytes` with the writer blocked. Its speed limits the WAL's growth.
-  void note_hold(std::uint64_t bytes, Nanos took);
 
   // See Snapshotter::let_wal_grow().
   void let_wal_grow(std::uint64_t bytes) { grown_wal_bytes_ = bytes; }
@@ -68,7 +66,6 @@ class Schedule {
   std::uint64_t log_bytes_ = 0;  // applied since the last snapshot began
   Nanos replay_takes_{0};        // the time that applying them took
   std::uint64_t grown_wal_bytes_ = 0;
-  std::uint64_t held_in_time_bytes_ = 256 << 20;  // its limit, from note_hold()
 };
 
 }  // namespace rqlite::snapshot

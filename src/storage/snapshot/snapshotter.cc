@@ -215,7 +215,6 @@ Status Snapshotter::finish(const Applied& applied) {
     held_for(deps_.clock.now() - start);
     return give_up(status);
   }
-  schedule_.note_hold(attempt_.round_bytes, deps_.clock.now() - start);
   note_taken(start);
   return {};
 }

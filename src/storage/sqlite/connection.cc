@@ -224,6 +224,12 @@ void Connection::enlarge_cache(std::uint64_t bytes) {
   rqlite_enlarge_cache(database_, static_cast<int>(bytes / 1024));
 }
 
+Connection::DirtyPages Connection::dirty_pages() const {
+  DirtyPages pages;
+  pages.count = rqlite_dirty_pages(database_, &pages.count_max);
+  return pages;
+}
+
 std::string Connection::path() const { return sqlite3_db_filename(database_, "main"); }
 
 void Connection::cut_wal() {

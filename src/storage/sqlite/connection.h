@@ -116,6 +116,12 @@ class Connection {
   // Sets the limit of the page cache to `bytes`, or to its usual size if that is more. No statement
   // can tell.
   void enlarge_cache(std::uint64_t bytes);
+  // The pages that the open transaction has changed and not written yet.
+  struct DirtyPages {
+    int count = 0;
+    int count_max = 0;  // the size of the cache
+  };
+  [[nodiscard]] DirtyPages dirty_pages() const;
 
   [[nodiscard]] ChangeCounters counters() const;
   // The counters after the last change; cheaper than counters().

@@ -175,6 +175,7 @@ class MachineOnDisk {
   std::string kept();
   [[nodiscard]] dedup::ClientSessions& outcomes() { return *outcomes_; }
   [[nodiscard]] Machine& machine() { return *machine_; }
+  [[nodiscard]] AppliedIndex& applied() { return *applied_; }
   [[nodiscard]] snapshot::SetAside& set_aside() { return *set_aside_; }
   // How often the snapshotter asked to end reads.
   [[nodiscard]] int reads_ended() const { return reads_ended_; }

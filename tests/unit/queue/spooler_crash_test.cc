@@ -43,7 +43,9 @@ class CrashHistory : public SpooledQueue {
         return wait(std::chrono::milliseconds(random.below(70)));
       case 5:
         cluster.apply_here();
-        cluster.merged_bytes = random.chance(0.3) ? 0 : random.below(300);
+        cluster.bytes_with_extra = random.chance(0.3) ? 0 : random.below(3000);
+        cluster.announced_level =
+            cluster.bytes_with_extra > 0 ? command::kFifthLevel : cluster.nodes.level;
         return;
       case 6:
         if (random.chance(0.3)) cluster.has_leader = random.chance(0.7);

@@ -15,6 +15,15 @@ void ModelCluster::write(Bytes batch, const command::StreamPlace& place,
   packets.push_back({std::move(batch), place, std::move(callback)});
 }
 
+bool ModelCluster::execute(std::size_t position, const std::function<void()>& meanwhile) {
+  const command::StreamPlace place = packets[position].place;
+  const std::size_t requests = names_in(packets[position].batch).size();
+  listener_->on_stream_begins(packets[position].batch.size());
+  meanwhile();
+  return listener_->on_stream_executed(place.epoch, place.first + requests - 1, index_.next(),
+                                       leads);
+}
+
 void ModelCluster::deliver(std::size_t position) {
   using Admission = dedup::QueueSessions::Admission;
   const Packet packet = std::move(packets[position]);

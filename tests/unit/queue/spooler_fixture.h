@@ -24,12 +24,12 @@ class ModelCluster final : public replica::BatchSink {
 
   raft::RaftId raft_id() override { return self; }
   std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
-  std::size_t batch_bytes_wanted() override { return merged_bytes; }
+  std::size_t in_flight_bytes_max() override { return bytes_with_extra; }
   bool is_busy_with_other_writes() override { return runs_long_write; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
-  void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { ADD_FAILURE(); }
-  void listen(replica::BatchListener*) override {}
+  void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { confirmations++; }
+  void listen(replica::BatchListener* listener) override { listener_ = listener; }
 
   // A batch on its way to the leader.
   struct Packet {
@@ -39,6 +39,9 @@ class ModelCluster final : public replica::BatchSink {
   };
   // The leader gets the packet at this position, and answers.
   void deliver(std::size_t position = 0);
+  // The node executes the packet at this position without a commit, and calls `meanwhile`. Returns
+  // whether its queue awaits that.
+  bool execute(std::size_t position, const std::function<void()>& meanwhile = [] {});
   // The node applies one more entry. Returns false if there is none.
   bool apply_here();
   // Makes a change of `nodes` take effect everywhere.
@@ -53,7 +56,9 @@ class ModelCluster final : public replica::BatchSink {
   bool runs_long_write = false;
   bool has_fault = true;
   std::size_t batch_bytes_max = SIZE_MAX;
-  std::size_t merged_bytes = 0;
+  std::size_t bytes_with_extra = 0;
+  bool leads = true;
+  int confirmations = 0;
   std::deque<Packet> packets;
   dedup::ClientSessions here;
   std::vector<std::string> executed;  // as names_in() has them
@@ -67,6 +72,7 @@ class ModelCluster final : public replica::BatchSink {
   dedup::ClientSessions leader_;
   std::deque<Entry> unapplied_;
   raft::Index index_;
+  replica::BatchListener* listener_ = nullptr;
 };
 
 // A write queue with a spooler and without threads. Limits: 4 waiting requests, batches of 3 or

@@ -120,12 +120,16 @@ TEST_F(SpoolerTest, HoldsLessThanASecondOfWorkAndKeepsTheLeaderBusy) {
   options.spool.segment_bytes = 1 << 20;
   for (const std::chrono::milliseconds each_takes : {20ms, 100ms}) {
     restart();
+    push(request);
+    queue->flush();
+    cluster.execute(0, [&] { clock.advance(each_takes); });
     for (const TimePoint end = clock.now() + 4s; clock.now() < end;) {
       for (int i = 0; i < 100 && push(request); i++) queue->flush();
       const Report report = queue->report();
       ASSERT_LT((report.depth + report.in_flight) * each_takes, 1s);
       ASSERT_FALSE(cluster.packets.empty());
-      clock.advance(names_in(cluster.packets.front().batch).size() * each_takes);
+      cluster.execute(
+          0, [&] { clock.advance(names_in(cluster.packets.front().batch).size() * each_takes); });
       cluster.deliver();
     }
     settle();
@@ -148,37 +152,61 @@ TEST_F(SpoolerTest, AcceptsBeyondItsCapacityOnlyWhileAnotherWriteRuns) {
   EXPECT_EQ(cluster.executed, names);
 }
 
-TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileASnapshotHoldsTheLeader) {
-  const std::string request(2000, 'x');
+TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileTheLeaderCommitsLateAndTakesASnapshot) {
+  const std::string request(200, 'x');
   limits = {};
-  limits.waiting.batch_bytes_max = 50'000;
   options.spool.segment_bytes = 4 << 20;
+  cluster.announced_level = command::kFifthLevel;
+  cluster.bytes_with_extra = 32 << 20;
   restart();
-  // The leader stores 2 MB a second, in steps of 0.1 s, and then nothing for a second.
-  std::size_t stored = 0;
-  for (int ms = 0, silent_ms = 0; ms < 4000; ms += 10) {
-    silent_ms += 10;
-    while (push(request)) silent_ms = 0;
-    ASSERT_LT(silent_ms, 100) << ms;
-    wait(10ms);
-    if (ms >= 3000 || ms % 100 != 0) continue;
-    for (stored += 100; cluster.executed.size() < stored && !cluster.packets.empty();)
-      cluster.deliver();
+  // Senders try every 5 ms.
+  const auto pass = [&](Nanos time) {
+    for (const TimePoint end = clock.now() + time; clock.now() < end; wait(5ms)) {
+      ASSERT_TRUE(push(request));
+      while (push(request)) continue;
+    }
+  };
+  // The leader executes 10,000 requests a second, and commits them once a second.
+  for (int commits = 0; commits < 3; commits++) {
+    std::size_t executed = 0;
+    for (const TimePoint end = clock.now() + 1s; clock.now() < end;) {
+      while (executed == cluster.packets.size()) pass(5ms);
+      const auto takes = names_in(cluster.packets[executed].batch).size() * 100us;
+      cluster.execute(executed++, [&] { pass(takes); });
+    }
+    for (; executed > 0; executed--) cluster.deliver();
   }
-  EXPECT_GE(cluster.executed.size(), 2900u);
-  EXPECT_LT(queue->report().depth + queue->report().in_flight, 600u);
+  EXPECT_GE(cluster.executed.size(), 25'000U);
+  pass(1s);
+  EXPECT_LT(queue->report().depth + queue->report().in_flight, 4000U);
 }
 
-TEST_F(SpoolerTest, WindowDoesNotLimitAnOutageNorShutClientsOutAfterIt) {
+TEST_F(SpoolerTest, FollowerTellsTheLeaderWhenSomebodyWaitsForALateCommit) {
+  cluster.leads = false;
+  push_many(3);
+  EXPECT_FALSE(cluster.execute(0));
+  work();
+  EXPECT_EQ(cluster.confirmations, 0);
+  queue->flush();
+  EXPECT_EQ(cluster.confirmations, 1);
+  cluster.deliver();
+  push("awaited", std::make_unique<ToldWaiter>(told, "awaited"));
+  EXPECT_TRUE(cluster.execute(0));
+  work();
+  EXPECT_EQ(cluster.confirmations, 2);
+}
+
+TEST_F(SpoolerTest, PaceDoesNotLimitAnOutageNorShutClientsOutAfterIt) {
   const std::string request(50'000, 'x');
   limits.waiting.capacity = 1000;
   restart();
   cluster.has_leader = false;
-  for (int i = 0; i < 30; i++) ASSERT_TRUE(push(request));
+  for (int i = 0; i < 200; i++) ASSERT_TRUE(push(request));
   cluster.has_leader = true;
   wait(1000ms);
   cluster.deliver();
-  const std::size_t admitted = push_many(100).size();
+  std::size_t admitted = 0;
+  while (admitted < 100 && push(request)) admitted++;
   EXPECT_GE(admitted, 1u);
   EXPECT_LT(admitted, 100u);
 }

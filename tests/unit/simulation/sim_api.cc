@@ -130,10 +130,10 @@ raft::RaftId SimApi::raft_id() { return node_.id(); }
 
 std::uint32_t SimApi::cluster_level() { return queue_ ? node_.database().view().level() : level_; }
 
-// The queue merges batches in two seconds of three.
-std::size_t SimApi::batch_bytes_wanted() {
+// The queue sends extra batches in two seconds of three.
+std::size_t SimApi::in_flight_bytes_max() {
   const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
-  return static_cast<std::size_t>(seconds % 3) * 400;
+  return static_cast<std::size_t>(seconds % 3) * 2000;
 }
 
 // No write takes simulated time, so the queue is told so in one second of four.
@@ -233,11 +233,14 @@ void SimApi::write(Bytes batch, const command::StreamPlace& place,
 
 void SimApi::confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) {
   on_leader(
-      [index](SimNode& there, const std::unique_ptr<replica::WriteCallback>& answer) {
-        if (!there.leads() || there.database().index() < index) {
-          return answer->failed({Code::kUnavailable, "the leader has not applied it yet"});
-        }
-        answer->applied(index, {});
+      [index, deadline = world_.clock.now() + 500ms](
+          SimNode& there, std::unique_ptr<replica::WriteCallback> answer) {
+        const Status not_yet(Code::kUnavailable, "the leader has not applied it yet");
+        if (!there.leads()) return answer->failed(not_yet);
+        there.database().applied().when(
+            index, deadline, [index, not_yet, answer = std::move(answer)](const Status& applied) {
+              applied.ok() ? answer->applied(index, {}) : answer->failed(not_yet);
+            });
       },
       std::move(callback));
 }

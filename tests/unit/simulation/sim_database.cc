@@ -59,8 +59,15 @@ execution::GroupApply::Options groups_of(raft::RaftId id) {
   return {.group_max = 0, .reconnects = true};
 }
 
-// The load is too light for WriteScale. So these members have a small WAL, and let it grow in two
-// seconds of three.
+// Members commit at different entries, and must store the same.
+replica::LateCommit any_late_commit(Random& random) {
+  return {.pages_min = static_cast<int>(random.below(4)),
+          .for_each_page = std::chrono::milliseconds(random.below(50)),
+          .at_most = std::chrono::milliseconds(random.below(200))};
+}
+
+// The load is too light for ScatteredLoad. So these members have a small WAL, and let it grow in
+// two seconds of three.
 bool grows_wal(raft::RaftId id) { return id.value() % 2 == 1; }
 constexpr std::uint64_t kSmallWalBytes = 256 << 10;
 
@@ -108,6 +115,7 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
       *writer_, *snapshotter_, set_aside_, applied_, outcomes_, *record, id_,
       replica::Machine::Options{
           .groups = groups_of(id_),
+          .late_commit = any_late_commit(world_.random),
           .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
           .on_batch = [this] { on_batch(); },
           .on_scrub_step = [this](raft::Index at,
@@ -280,7 +288,9 @@ Status SimDatabase::work() {
     if (must_arrive_) finish_helper();  // which a load would wait for
     const bool was_stalled = !applier_->stalled().ok();
     const bool had_run_ahead = machine_->has_run_ahead();
+    const bool was_open = machine_->is_round_open();
     (void)applier_->work();
+    if (was_open && !machine_->is_round_open()) world_.figures.late_commits++;
     if (!had_run_ahead && machine_->has_run_ahead()) world_.figures.runs_ahead++;
     work_due_ = applier_->due();
     if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;

@@ -75,6 +75,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["writes that did not fit"] += figures.does_not_fit;
     sum["open entries"] += figures.open_entries;
     sum["runs ahead"] += figures.runs_ahead;
+    sum["late commits"] += figures.late_commits;
     sum["cancelled"] += figures.cancelled;
     sum["early batches"] += figures.early_batches;
     sum["stalls"] += figures.stalls;

@@ -37,12 +37,10 @@ TEST_F(SnapshotScheduleTest, RequestWaitsOnlyAfterAFailedAttempt) {
   EXPECT_TRUE(wants(1s, requested));
 }
 
-TEST_F(SnapshotScheduleTest, WalGrowsOnlyWhileSnapshotAndReplayStayShort) {
+TEST_F(SnapshotScheduleTest, WalGrowsOnlyWhileTheReplayStaysShort) {
   schedule_.let_wal_grow(1000);
-  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 999}));
-  schedule_.note_hold(1000, 2s);
-  EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 500}));
-  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 499}));
+  EXPECT_FALSE(wants(1h, {.entries = 1, .wal_bytes = 999}));
+  EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 1000}));
   schedule_.note_applied(1, options_.grown_replay_max);
   EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 100}));
 }

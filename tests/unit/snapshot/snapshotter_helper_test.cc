@@ -153,7 +153,7 @@ TEST_F(LargeChangeTest, ItIsSyncedWhileItIsWrittenAndWhileItIsCopied) {
   ASSERT_TRUE(machine_.apply(insert_bytes(3'000'000)).ok());
   ASSERT_TRUE(machine_.snapshot().ok());
   EXPECT_GT(files_.most_bytes_in_a_sync(), kUnsyncedMax / 2);
-  EXPECT_LE(files_.most_bytes_in_a_sync(), kUnsyncedMax + 5'000);
+  EXPECT_LE(files_.most_bytes_in_a_sync(), kUnsyncedMax + (128 << 10));  // one write
 }
 
 TEST_F(LargeChangeTest, NoSnapshotBuildsOnAWalWhoseSyncHasFailed) {

@@ -16,6 +16,8 @@ using namespace std::chrono_literals;
 constexpr auto kPause = 200ms;
 // How late an expired deadline may be noticed.
 constexpr auto kExpiryStep = 50ms;
+// Between two checks whether an open round is due, or awaited.
+constexpr auto kOpenRoundStep = 2ms;
 
 // Whether the error may be temporary.
 bool is_held_up(const Status& status) {
@@ -26,18 +28,6 @@ void tell_not_applied_yet(std::vector<raft::Committed>& entries, const std::stri
   for (raft::Committed& entry : entries) {
     if (entry.proposal) entry.proposal->not_applied_yet(why);
   }
-}
-
-// Removes entries until they have `bytes`; 0: all.
-std::vector<raft::Committed> take_first(std::vector<raft::Committed>& entries, std::size_t bytes) {
-  if (bytes == 0) return std::exchange(entries, {});
-  auto end = entries.begin();
-  for (std::size_t taken = 0; end != entries.end() && taken < bytes; ++end)
-    taken += end->payload().size();
-  std::vector<raft::Committed> first(std::make_move_iterator(entries.begin()),
-                                     std::make_move_iterator(end));
-  entries.erase(entries.begin(), end);
-  return first;
 }
 
 }  // namespace
@@ -51,7 +41,7 @@ Applier::Applier(Machine& machine, AppliedIndex& applied, const Clock& clock, Li
       clock_(clock),
       listener_(listener),
       look_every_(look_every),
-      snapshots_due_(machine.snapshots_due()) {}
+      machine_due_(machine.snapshots_due()) {}
 
 bool Applier::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& entry : entries) {
@@ -78,7 +68,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
 void Applier::apply_inline() {
   if (!machine_mutex_.try_lock()) return;
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.open_entry()) return;  // jobs may wait for its end
+  if (machine_.open_entry() || machine_.is_round_open()) return;  // jobs may wait for its end
   std::vector<raft::Committed> entry;
   {
     MutexLock lock(mutex_);
@@ -91,19 +81,23 @@ void Applier::apply_inline() {
   }
   const TimePoint began = clock_.now();
   const TimePoint due = machine_.snapshots_due();
-  const Status status = machine_.apply(std::move(entry));
+  const Status status = machine_.apply(std::move(entry), /*may_wait=*/true);
   if (status.ok()) note_applied(began);
   const bool needs_snapshot = machine_.snapshots_due() < due;
   MutexLock lock(mutex_);
   is_lent_ = false;
-  // work() retries or reports what has failed, takes snapshots, and runs open entries.
+  // work() retries or reports what has failed, takes snapshots, and ends what is open.
   if (!status.ok()) unfinished_ = status;
-  if (needs_snapshot || machine_.open_entry()) expects_work_ = true;
+  if (needs_snapshot || machine_.open_entry() || machine_.is_round_open()) expects_work_ = true;
+}
+
+Nanos Applier::time_spent() {
+  return machine_.has_run_ahead() || machine_.is_round_open() ? last_took() : Nanos(0);
 }
 
 void Applier::note_applied(TimePoint began) {
   last_took_ns_ = (clock_.now() - began).count();
-  listener_.on_applied(machine_.now().index);
+  if (!machine_.is_round_open()) listener_.on_applied(machine_.now().index);
 }
 
 bool Applier::has_work() {
@@ -119,7 +113,7 @@ bool Applier::is_paced() const {
 
 void Applier::expect_work() {
   MutexLock lock(mutex_);
-  expects_work_ = true;
+  expects_work_ = needs_machine_ = true;
 }
 
 TimePoint Applier::due() {
@@ -130,7 +124,7 @@ TimePoint Applier::due() {
   if (!stalled_.ok()) return retry_at_;
   // Work that waits for the machine begins as soon as apply_inline() returns it.
   if (expects_work_ || is_lent_) return look;
-  return std::min({look, snapshots_due_, is_paced() ? writes_resume_at_ : look});
+  return std::min({look, machine_due_, is_paced() ? writes_resume_at_ : look});
 }
 
 bool Applier::claim_machine() {
@@ -158,7 +152,7 @@ bool Applier::work() {
 
 bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
-  if (end_if_done()) {
+  if (!machine_.is_round_open() && end_if_done()) {
     (void)machine_.undo_run_ahead();  // the applier never uses the writer again
     machine_.tell_not_applied_yet("the node is stopping");
     run_jobs(refusal());
@@ -167,16 +161,18 @@ bool Applier::work_on_machine() {
   Status status = apply_waiting();
   expire_waiting();
   listener_.on_look();
-  const bool installs = is_asked_to_install();
+  // If the request has come meanwhile, the next call commits the round first.
+  const bool installs = !machine_.is_round_open() && is_asked_to_install();
   if (is_held_up(status) && !installs && !is_stopping()) return true;
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
   if (status.ok() && has_log_ended()) status = machine_.undo_run_ahead();
-  if (status.ok() && !machine_.has_run_ahead()) status = keep_house();
+  if (status.ok() && !machine_.has_run_ahead() && !machine_.is_round_open()) status = keep_house();
   if (status.ok() && machine_.open_entry()) status = run_open_entry();
   if (status.ok()) {
     MutexLock lock(mutex_);
-    snapshots_due_ = machine_.has_run_ahead() ? TimePoint::max() : machine_.snapshots_due();
+    machine_due_ = machine_.has_run_ahead() ? TimePoint::max() : machine_.snapshots_due();
+    if (machine_.is_round_open()) machine_due_ = clock_.now() + kOpenRoundStep;
     writes_resume_at_ = machine_.writes_resume_at();
     return true;
   }
@@ -187,6 +183,10 @@ bool Applier::work_on_machine() {
 }
 
 Status Applier::keep_house() {
+  {
+    MutexLock lock(mutex_);
+    needs_machine_ = false;
+  }
   RETURN_IF_ERROR(machine_.make_space());  // for dry runs
   run_jobs(&machine_);
   return machine_.poll_snapshots();
@@ -221,20 +221,26 @@ void Applier::expect_no_entries() {
 Status Applier::apply_waiting() {
   std::optional<Status> unfinished;
   std::vector<raft::Committed> entries;
+  const bool is_open = machine_.is_round_open();
+  bool may_wait = !is_open || clock_.now() < machine_.commit_due();
   {
     MutexLock lock(mutex_);
     expects_work_ = false;
     if (!stalled_.ok() && (stopping_ || installing_ || clock_.now() < retry_at_)) return stalled_;
     unfinished = unfinished_;
-    // Large batches go one at a time, so that jobs and snapshots need not wait for all of them.
-    if (!unfinished && !is_paced()) {
-      entries = take_first(waiting_, machine_.batch_bytes_wanted() / 2);
+    may_wait = may_wait && !needs_machine_ && jobs_.empty() && !installing_ && expects_entries_;
+    if (is_open && may_wait && !waiting_.empty()) {
+      entries.push_back(std::move(waiting_.front()));
+      waiting_.erase(waiting_.begin());
+    } else if (!is_open && !unfinished && !is_paced()) {
+      entries.swap(waiting_);
     }
   }
-  if (!unfinished && entries.empty()) return {};
+  if (!unfinished && entries.empty() && (!is_open || may_wait)) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;
-  const TimePoint began = clock_.now() - (machine_.has_run_ahead() ? last_took() : Nanos(0));
-  const Status status = unfinished ? machine_.resume() : machine_.apply(std::move(entries));
+  const TimePoint began = clock_.now() - time_spent();
+  const Status status =
+      entries.empty() ? machine_.resume() : machine_.apply(std::move(entries), may_wait);
   if (is_held_up(status)) stall(status);
   RETURN_IF_ERROR(status);
   {
@@ -342,7 +348,7 @@ std::unique_ptr<snapshot::View> Applier::view_if_idle() {
     if (!machine_mutex_.try_lock()) return nullptr;
   }
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.has_run_ahead()) return nullptr;
+  if (machine_.has_run_ahead() || machine_.is_round_open()) return nullptr;
   Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
   return view.ok() ? std::move(*view) : nullptr;
 }

@@ -23,7 +23,8 @@ namespace rqlite::replica {
 // Inline commit: a thread that has proposed a write may apply it with apply_inline(), in place of
 // work(), because waking the apply thread would take longer.
 //
-// Batching: entries that arrive while a batch is applied form the next batch; there is no timer.
+// Batching: entries that arrive while a round is applied form the next one. A late round gets them
+// one at a time, and is committed before a job, a requested snapshot or a stop.
 // Bound: the driver limits the entries that are handed over but not yet applied. Full disk: work()
 // retries until there is space, and the node stays up. Waiting writers fail with kUnknown, and
 // stalled() returns the reason.
@@ -118,6 +119,8 @@ class Applier {
   [[nodiscard]] bool has_log_ended() EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
   void stall(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // The time that the machine has already spent on its next entries.
+  [[nodiscard]] Nanos time_spent() REQUIRES(machine_mutex_);
   void note_applied(TimePoint began) REQUIRES(machine_mutex_);
   // Whether begin_install() was called for a snapshot that is not installed yet.
   [[nodiscard]] bool is_asked_to_install() EXCLUDES(mutex_);
@@ -159,11 +162,12 @@ class Applier {
   std::optional<raft::Index> open_entry_ GUARDED_BY(mutex_);
   bool expects_entries_ GUARDED_BY(mutex_) = true;
   bool expects_work_ GUARDED_BY(mutex_) = false;
+  bool needs_machine_ GUARDED_BY(mutex_) = false;  // from expect_work() to the next keep_house()
   // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
   bool is_lent_ GUARDED_BY(mutex_) = false;
   bool is_claimed_ GUARDED_BY(mutex_) = false;  // work() has the machine, or is about to
   // The machine's, as of the last work().
-  TimePoint snapshots_due_ GUARDED_BY(mutex_);
+  TimePoint machine_due_ GUARDED_BY(mutex_);
   TimePoint writes_resume_at_ GUARDED_BY(mutex_);
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool ended_ GUARDED_BY(mutex_) = false;

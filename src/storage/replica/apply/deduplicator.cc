@@ -70,6 +70,21 @@ void Deduplicator::admit_queued(command::Command& command, raft::Index index, Ti
   if (ticket.queued != Queued::kNew) command.requests.clear();
 }
 
+void Deduplicator::begins(const raft::Committed& entry, const Ticket& ticket) {
+  if (!is_own_batch(ticket)) return;
+  MutexLock lock(mutex_);
+  if (listener_ != nullptr) listener_->on_stream_begins(entry.payload().size());
+}
+
+bool Deduplicator::has_run(const raft::Committed& entry, const Ticket& ticket, const Work& work) {
+  if (!is_own_batch(ticket)) return false;
+  const std::uint64_t last = ticket.place->first + work.results.size() - 1;
+  MutexLock lock(mutex_);
+  return listener_ != nullptr &&
+         listener_->on_stream_executed(ticket.place->epoch, last, entry.index,
+                                       entry.proposal != nullptr);
+}
+
 void Deduplicator::record(const raft::Committed& entry, Ticket& ticket, const Work& work) {
   if (ticket.place && ticket.queued == Queued::kNew) {
     outcomes_.applied(*ticket.place, entry.index, work.results);
@@ -125,7 +140,7 @@ void Deduplicator::answer_queued(raft::Committed& entry, const Ticket& ticket, W
     case Queued::kNew:
       if (proposal != nullptr) {
         proposal->applied(entry.index, std::move(work.results));
-      } else if (raft::RaftId(ticket.place->member) == self_) {
+      } else if (is_own_batch(ticket)) {
         MutexLock lock(mutex_);
         if (listener_ == nullptr) return;
         listener_->on_stream_applied(ticket.place->epoch, ticket.place->first, entry.index,

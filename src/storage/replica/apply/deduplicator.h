@@ -43,13 +43,18 @@ class Deduplicator {
   Deduplicator(dedup::ClientSessions& outcomes, raft::RaftId self)
       : outcomes_(outcomes), self_(self) {}
 
-  // Sets the listener for this node's own batches whose proposer no longer waits. Once
+  // Sets the listener for this node's own batches. Once
   // listen(nullptr) returns, the old listener is not called any more. From any thread.
   void listen(BatchListener* listener) EXCLUDES(mutex_);
 
   // Takes the requests that must not run out of `command`.
   Ticket admit(command::Command& command, raft::Index index,
                const snapshot::ReplicatedState& state);
+  // These two tell the listener if the entry has new requests of this node's queue. The second
+  // returns whether somebody waits for them.
+  void begins(const raft::Committed& entry, const Ticket& ticket) EXCLUDES(mutex_);
+  bool has_run(const raft::Committed& entry, const Ticket& ticket, const Work& work)
+      EXCLUDES(mutex_);
   // Keeps the entry's outcome for its repetitions.
   void record(const raft::Committed& entry, Ticket& ticket, const Work& work);
   // Passes the outcome to whoever waits for it. Takes the results out of `work`.
@@ -69,6 +74,10 @@ class Deduplicator {
   [[nodiscard]] bool has_applied(BytesView request) const;
 
  private:
+  [[nodiscard]] bool is_own_batch(const Ticket& ticket) const {
+    return ticket.place && raft::RaftId(ticket.place->member) == self_ &&
+           ticket.queued == dedup::QueueSessions::Admission::kNew;
+  }
   void admit_queued(command::Command& command, raft::Index index, Ticket& ticket);
   void record_forwarded(const raft::Committed& entry, Ticket& ticket, const Work& work);
   void answer_queued(raft::Committed& entry, const Ticket& ticket, Work& work) EXCLUDES(mutex_);

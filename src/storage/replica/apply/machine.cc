@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/disk_space.h"
 #include "storage/command/command.h"
+#include "storage/command/user.h"
 #include "storage/raft/members.h"
 #include "storage/replica/members/cluster_view.h"
 #include "storage/replica/members/membership.h"
@@ -15,14 +16,23 @@
 namespace rqlite::replica {
 namespace {
 
-// A round ends with the entry that takes it to this size. Its results are all in memory at once,
-// and may be many times larger.
+// Unless it is late, a round ends with the entry that takes it to this size. Its results are all in
+// memory at once, and may be many times larger.
 constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
 
 constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";
 
 std::string name_of_entry(const raft::Committed& entry) {
   return "entry " + entry.index.to_string() + " of the log";
+}
+
+// A short run of a job counts for neither side. Expiry must slow the senders down, and not send
+// their rows to the spool.
+WriterTime::Work kind_of(const command::Command& command) {
+  if (command.place) return WriterTime::Work::kBatch;
+  const bool is_job =
+      !command.requests.empty() && command::RequestReader(command.requests.front()).user().is_job();
+  return is_job ? WriterTime::Work::kNone : WriterTime::Work::kOther;
 }
 
 }  // namespace
@@ -49,16 +59,20 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
   applied_.advance(now_.index);
 }
 
-Status Machine::apply(std::vector<raft::Committed> entries) {
-  CHECK(round_.entries.empty() && (todo_.empty() || open_entry()) && !entries.empty());
-  CHECK(entries.front().index == open_entry().value_or(now_.index).next());
+Status Machine::apply(std::vector<raft::Committed> entries, bool may_wait) {
+  CHECK((round_.entries.empty() || is_round_open()) && (todo_.empty() || open_entry()));
+  const raft::Index last =
+      is_round_open() ? round_.entries.back().index : open_entry().value_or(now_.index);
+  CHECK(!entries.empty() && entries.front().index == last.next());
   std::ranges::move(entries, std::back_inserter(todo_));
-  return resume();
+  return resume(may_wait);
 }
 
-Status Machine::resume() {
+Status Machine::resume(bool may_wait) {
   while (true) {
-    if (!round_.entries.empty()) RETURN_IF_ERROR(run_round());
+    // Only the first round may wait. Otherwise snapshots might never get their turn.
+    if (!round_.entries.empty()) RETURN_IF_ERROR(run_round(std::exchange(may_wait, false)));
+    if (is_round_open()) return {};
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty() || (open_entry() && !has_log_ended_)) return {};
     if (!has_run_ahead()) RETURN_IF_ERROR(make_space());
@@ -101,8 +115,11 @@ Status Machine::end_log() {
 Status Machine::begin_round() {
   using Work = execution::GroupApply::Work;
   round_.admissions.clear();
-  round_.entries.reserve(todo_.size());  // decoded commands are views into it
-  round_.bytes = 0;
+  round_.bytes = round_.statements = 0;
+  round_.began = writer_.clock().now();
+  round_.took = {};
+  round_.may_be_late = true;
+  round_.has_waited = false;
   std::vector<Work> work;
   work.reserve(todo_.size());
   Result<std::optional<Work>> first = take_entry();
@@ -114,15 +131,37 @@ Status Machine::begin_round() {
   }
   work.push_back(std::move(**first));
   groups_.start(std::move(work), wants_effects(), [this]() -> std::optional<Work> {
+    end_entry();
     if (todo_.empty() || is_round_full()) return std::nullopt;
     return std::move(*take_entry());
   });
   return {};
 }
 
-bool Machine::is_round_full() const {
-  return round_.is_closed || round_.bytes >= kRoundEndsAtBytes ||
-         groups_.written_bytes_max() > space_.wal_bytes_max();
+void Machine::end_entry() {
+  if (!std::exchange(round_.is_running, false)) return;
+  const execution::GroupApply::Work& work = groups_.work().back();
+  for (const command::RequestResult& each : work.results)
+    round_.statements += each.statements.size();
+  if (deduplicator_.has_run(round_.entries.back(), round_.admissions.back().ticket, work))
+    round_.may_be_late = false;
+  round_.idle_since = writer_.clock().now();
+}
+
+bool Machine::is_round_full() {
+  return round_.is_closed || groups_.written_bytes_max() > space_.wal_bytes_max() ||
+         (round_.bytes >= kRoundEndsAtBytes && commit_due() <= writer_.clock().now());
+}
+
+TimePoint Machine::commit_due() {
+  if (!round_.may_be_late || applied_.anybody_waits(round_.entries.back().index))
+    return TimePoint::min();
+  // With the results and effects of a statement. The queue has a second copy of each entry.
+  constexpr std::size_t kStatementBytes = 256;
+  const std::size_t memory = 2 * round_.bytes + kStatementBytes * round_.statements;
+  return options_.late_commit.due({round_.began, round_.idle_since,
+                                   writer_.connection().dirty_pages(), groups_.result_bytes(),
+                                   memory < space_.in_flight_bytes_max()});
 }
 
 Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
@@ -130,8 +169,12 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   const raft::Committed& entry = round_.entries.emplace_back(std::move(todo_.front()));
   Result<std::optional<command::Command>> decoded = decode(entry);
   const bool is_open = decoded.ok() && *decoded && (*decoded)->header.is_open;
+  const bool is_batch = decoded.ok() && *decoded && (*decoded)->place && !is_open;
+  // If another write could not share the transaction after all, a late round would run twice.
+  const bool is_late = round_.has_waited || round_.bytes >= kRoundEndsAtBytes;
   const bool must_wait = round_.entries.size() > 1
-                             ? !decoded.ok() || is_open || (*decoded && begins_round(**decoded))
+                             ? !decoded.ok() || is_open || (is_late && !is_batch) ||
+                                   (*decoded && begins_round(**decoded))
                              : is_open && todo_.size() == 1 && !has_log_ended_;
   if (must_wait) {
     todo_.front() = std::move(round_.entries.back());
@@ -141,13 +184,19 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   todo_.pop_front();
   if (!decoded.ok()) return decoded.error();
   round_.bytes += entry.payload().size();
+  round_.may_be_late &= is_batch;
+  round_.is_running = true;
+  const std::size_t count = round_.entries.size();
+  if (entry.term != (count > 1 ? round_.entries[count - 2].term : now_.term))
+    written_before_term_ = round_.appended_at;
   work.emplace();
   if (std::optional<command::Command>& command = *decoded) {
     round_.appended_at = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
     round_.task = command->task;
-    const auto kind = command->place ? WriterTime::Work::kBatch : WriterTime::Work::kOther;
+    const auto kind = kind_of(*command);
     if (std::exchange(round_.work, kind) != kind) writer_time_.turn_to(kind, writer_.clock().now());
     round_.admissions.push_back(admit(*command, entry.index));
+    deduplicator_.begins(entry, round_.admissions.back().ticket);
     work->command = std::move(*command);
   } else {
     round_.admissions.emplace_back();
@@ -207,7 +256,7 @@ bool Machine::begins_round(const command::Command& command) const {
   return command.origin && outcomes_.forwarded().begins_epoch(*command.origin);
 }
 
-Status Machine::run_round() {
+Status Machine::run_round(bool may_wait) {
   RETURN_IF_ERROR(change_files());
   TimePoint began = writer_.clock().now();
   std::uint64_t wal_before = snapshotter_.wal_bytes_now();
@@ -217,14 +266,20 @@ Status Machine::run_round() {
     wal_before = open->wal_bytes_before;
     commits_before = open->commits_before;
   }
-  const Status status = groups_.run();
+  const Status status = groups_.run([this, may_wait] {
+    return may_wait && todo_.empty() && !is_round_full() && writer_.clock().now() < commit_due();
+  });
+  end_entry();
   round_.has_committed |= writer_.commits() != commits_before;
   writer_time_.turn_to(round_.work = WriterTime::Work::kNone, writer_.clock().now());
   if (!status.ok()) return stopped(status);
-  RETURN_IF_ERROR(pass_changes());
+  round_.has_waited = is_round_open();
+  if (!is_round_open()) RETURN_IF_ERROR(pass_changes());
+  round_.took += writer_.clock().now() - began;
+  if (is_round_open()) return {};
   const std::uint64_t wal = snapshotter_.wal_bytes_now();
   // A WAL that is smaller now has restarted.
-  finish_round(writer_.clock().now() - began, wal < wal_before ? wal : wal - wal_before);
+  finish_round(wal < wal_before ? wal : wal - wal_before);
   space_.rescale();
   return {};
 }
@@ -281,9 +336,9 @@ Status Machine::pass_changes() {
   return options_.changes->add(changes, round_.entries.back().index);
 }
 
-void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
+void Machine::finish_round(std::uint64_t wal_bytes) {
   std::vector<execution::GroupApply::Work> work = groups_.take();
-  std::vector<raft::Committed> entries = std::exchange(round_.entries, {});
+  std::deque<raft::Committed> entries = std::exchange(round_.entries, {});
   std::uint64_t last_command = last_command_;
   std::uint64_t last_write = last_write_;
   for (std::size_t i = 0; i < entries.size(); i++) {
@@ -307,9 +362,9 @@ void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
     if (options_.on_members) options_.on_members(now_);
   }
   appended_at_ = round_.appended_at;
-  snapshotter_.note_applied(round_.bytes, took);
-  space_.note_round({round_.bytes, wal_bytes, took});
-  if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, took);
+  snapshotter_.note_applied(round_.bytes, round_.took);
+  space_.note_round(round_.bytes, wal_bytes, round_.took);
+  if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, round_.took);
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.
   applied_.advance(now_.index);
@@ -318,7 +373,7 @@ void Machine::finish_round(Nanos took, std::uint64_t wal_bytes) {
   answer_writers(entries, work);
 }
 
-void Machine::answer_writers(std::vector<raft::Committed>& entries,
+void Machine::answer_writers(std::deque<raft::Committed>& entries,
                              std::vector<execution::GroupApply::Work>& work) {
   // Members without the proposal must forget the refusal, too, or a later write would get it.
   const std::string refusal = std::exchange(round_.refusal, {});

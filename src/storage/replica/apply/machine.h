@@ -17,6 +17,7 @@
 #include "storage/raft/state_machine.h"
 #include "storage/replica/apply/change_sink.h"
 #include "storage/replica/apply/deduplicator.h"
+#include "storage/replica/apply/late_commit.h"
 #include "storage/replica/apply/space_policy.h"
 #include "storage/replica/apply/writer_time.h"
 #include "storage/replica/propose/resources.h"
@@ -35,6 +36,9 @@ namespace rqlite::replica {
 // publishes the new state, and then answers their writers. Deduplicator says which requests run,
 // and execution::GroupApply runs them. SpacePolicy and the Snapshotter work between two rounds.
 //
+// A round of queued batches may be *late*: it keeps its transaction open for further batches, as
+// LateCommit says. None of its entries counts as applied until it ends.
+//
 // An open entry (command::Header::is_open) begins its round only when the next entry is here, which
 // says whether it takes effect. Until then its request may run ahead, and is undone if it does not.
 //
@@ -51,6 +55,7 @@ class Machine {
 
   struct Options {
     execution::GroupApply::Options groups = {};
+    LateCommit late_commit = {};
     // Cluster levels up to this one are accepted. One above kLevelMax needs a later release, to be
     // started afterwards.
     std::uint32_t level_max = command::kLevelMax;
@@ -79,8 +84,13 @@ class Machine {
 
   // Applies `entries`, which must follow the last ones, and notifies their writers. The proposals
   // of an unfinished round stay with the machine until resume() completes it.
-  Status apply(std::vector<raft::Committed> entries);
-  Status resume();
+  // Only with `may_wait` can a round still be open afterwards.
+  Status apply(std::vector<raft::Committed> entries, bool may_wait = false);
+  Status resume(bool may_wait = false);
+  // If so, only these two may use the writer. Call resume() by commit_due(), which becomes earlier
+  // when somebody begins to wait for an applied index.
+  [[nodiscard]] bool is_round_open() const { return groups_.is_open(); }
+  [[nodiscard]] TimePoint commit_due();
 
   // The open entry that is the last one here, if all before it are applied.
   [[nodiscard]] std::optional<raft::Index> open_entry() const {
@@ -116,9 +126,6 @@ class Machine {
   // A view of all that is applied, between rounds.
   Result<std::unique_ptr<snapshot::View>> take_view() { return snapshotter_.take_view(now_.index); }
 
-  // See WriteScale::Sizes. From any thread.
-  [[nodiscard]] std::size_t batch_bytes_wanted() const { return space_.batch_bytes_wanted(); }
-
   // For work between two rounds, which its caller reports, and for questions from any thread.
   [[nodiscard]] WriterTime& writer_time() { return writer_time_; }
 
@@ -133,6 +140,8 @@ class Machine {
   // When the leader appended the last applied command, by the leader's clock; WallTime() if none
   // was applied since the start.
   [[nodiscard]] WallTime appended_at() const { return appended_at_; }
+  // The same for the last command before the current term. From any thread.
+  [[nodiscard]] WallTime written_before_term() const { return written_before_term_; }
   // The snapshot at the start has no later write than that at `index`. From any thread.
   void started_after_write(raft::Index snapshot, raft::Index index) {
     for (std::atomic<std::uint64_t>* const last : {&last_write_, &last_change_}) {
@@ -164,9 +173,17 @@ class Machine {
 
   // The apply round in progress. After a temporary error it stays for resume().
   struct Round {
-    std::vector<raft::Committed> entries;  // empty between two rounds
-    std::vector<Admission> admissions;     // one for each entry
+    // Empty between two rounds. They must not move: decoded commands are views into them.
+    std::deque<raft::Committed> entries;
+    std::vector<Admission> admissions;  // one for each entry
     std::size_t bytes = 0;
+    std::size_t statements = 0;
+    TimePoint began;
+    Nanos took{0};            // without the time that it has waited
+    bool is_running = false;  // its last entry
+    TimePoint idle_since;
+    bool may_be_late = false;  // it has only batches, for which no queue waits
+    bool has_waited = false;
     WallTime appended_at{};  // of the last command, which may be that of an earlier round
     bool is_closed = false;  // its last entry must end it
     WriterTime::Work work = WriterTime::Work::kNone;  // of its last entry
@@ -197,7 +214,9 @@ class Machine {
   // Moves the next entry from todo_ to the round, and admits it. nullopt: the round ends here. Only
   // the first entry of a round can have an error. If it is open and the last one, no round begins.
   Result<std::optional<execution::GroupApply::Work>> take_entry();
-  [[nodiscard]] bool is_round_full() const;
+  // Call when the last entry of the round has run, before its commit.
+  void end_entry();
+  [[nodiscard]] bool is_round_full();
   [[nodiscard]] bool wants_effects() const {
     return observer_ != nullptr && observer_->wants_effects();
   }
@@ -207,8 +226,8 @@ class Machine {
   [[nodiscard]] const char* refusal_of(const command::Command& command) const;
   // Takes out the requests that must not run.
   Admission admit(command::Command& command, raft::Index index);
-  // Runs and finishes the round that has begun.
-  Status run_round();
+  // Runs the round that has begun, and finishes it unless it waits.
+  Status run_round(bool may_wait);
   // The error of a round that `status` has stopped.
   [[nodiscard]] Status stopped(const Status& status) const;
 
@@ -233,8 +252,8 @@ class Machine {
   // Passes the changed rows of the finished round on, if somebody wants them.
   Status pass_changes();
   // Brings now_ to the end of the round, publishes it, and answers the writers.
-  void finish_round(Nanos took, std::uint64_t wal_bytes);
-  void answer_writers(std::vector<raft::Committed>& entries,
+  void finish_round(std::uint64_t wal_bytes);
+  void answer_writers(std::deque<raft::Committed>& entries,
                       std::vector<execution::GroupApply::Work>& work);
   // Calls `tell` for the proposal of each unfinished entry.
   void for_each_waiting(const std::function<void(raft::Proposal&)>& tell);
@@ -260,6 +279,7 @@ class Machine {
   std::atomic<std::uint64_t> last_write_;
   std::atomic<std::uint64_t> last_change_;
   WallTime appended_at_{};
+  std::atomic<WallTime> written_before_term_{};
 
   // What is committed, but not applied yet.
   Round round_;

@@ -30,6 +30,7 @@ void SpacePolicy::measure(TimePoint now) {
   resources_ = measure_();
   measure_at_ = now + Resources::kMeasureEvery;
   unmeasured_bytes_ = 0;
+  in_flight_bytes_max_ = resources_.in_flight_bytes_max();
   writer_.set_cache_bytes(resources_.cache_bytes());
   // With a margin, because the WAL and the log grow and shrink all the time.
   const bool was_full = is_disk_full_;
@@ -51,12 +52,11 @@ void SpacePolicy::measure(TimePoint now) {
 void SpacePolicy::rescale() {
   const TimePoint now = writer_.clock().now();
   if (now >= period_ends_) release_idle_cache(now);
-  const bool had_grown = scale_.sizes().wal_bytes > 0;
-  scale_.update(now);
-  const WriteScale::Sizes& sizes = scale_.sizes();
-  if (!had_grown && sizes.wal_bytes == 0) return;
-  snapshotter_.let_wal_grow(sizes.wal_bytes);
-  batch_bytes_wanted_ = sizes.batch_bytes;
+  const bool is_heavy = load_.is_heavy(now);
+  if (!std::exchange(has_wal_grown_, is_heavy) && !is_heavy) return;
+  constexpr std::uint64_t kWalBytesMax = 512 << 20;
+  const std::uint64_t headroom = std::min(resources_.memory_bytes, resources_.usable_bytes());
+  snapshotter_.let_wal_grow(is_heavy ? std::min(headroom / 8, kWalBytesMax) : 0);
 }
 
 void SpacePolicy::release_idle_cache(TimePoint now) {

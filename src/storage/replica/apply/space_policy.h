@@ -1,6 +1,5 @@
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -10,17 +9,17 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "storage/execution/writer.h"
-#include "storage/replica/apply/write_scale.h"
+#include "storage/replica/apply/scattered_load.h"
 #include "storage/replica/propose/resources.h"
 #include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::replica {
 
-// Fits the WAL, the writer's cache and the queue's batches to this node's free space and load.
+// Fits the WAL, the writer's cache and the batches in flight to this node's free space and load.
 //
-// On a nearly full disk it keeps the WAL small. Under a heavy load it lets the WAL and the
-// batches grow, as WriteScale says. The cache keeps its memory only while the writer is busy. No
-// result of a write depends on it, so members may decide differently.
+// On a nearly full disk it keeps the WAL small. Under a ScatteredLoad it lets the WAL
+// grow to 512 MiB, as far as memory and disk allow. The cache keeps its memory only while the
+// writer is busy. No result of a write depends on it, so members may decide differently.
 //
 // Threads: that of the Machine, unless a method says otherwise.
 class SpacePolicy {
@@ -50,15 +49,15 @@ class SpacePolicy {
   // Resources::is_disk_full(), as make_space() has last found it. From any thread.
   [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
 
-  void note_round(const WriteScale::Batch& round) {
-    scale_.note(round);
-    unmeasured_bytes_ += round.wal_bytes;
-    busy_time_ += round.took;
+  void note_round(std::size_t entry_bytes, std::uint64_t wal_bytes, Nanos took) {
+    load_.note_round(entry_bytes, wal_bytes, writer_.clock().now());
+    unmeasured_bytes_ += wal_bytes;
+    busy_time_ += took;
   }
   // Adapts the sizes to the load, and passes them to the writer and the snapshotter.
   void rescale();
-  // See WriteScale::Sizes. From any thread.
-  [[nodiscard]] std::size_t batch_bytes_wanted() const { return batch_bytes_wanted_; }
+  // That of the Resources that make_space() has last found. From any thread.
+  [[nodiscard]] std::size_t in_flight_bytes_max() const { return in_flight_bytes_max_; }
 
   void note_extent(std::int64_t growth) EXCLUDES(mutex_);
   // What note_extent() has last found. From any thread.
@@ -78,8 +77,9 @@ class SpacePolicy {
   std::atomic<bool> is_disk_full_{false};
   TimePoint warn_at_;                   // of short space
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
-  WriteScale scale_{[this] { return std::min(resources_.memory_bytes, resources_.free_bytes); }};
-  std::atomic<std::size_t> batch_bytes_wanted_{0};
+  ScatteredLoad load_;
+  bool has_wal_grown_ = false;
+  std::atomic<std::size_t> in_flight_bytes_max_{resources_.in_flight_bytes_max()};
   TimePoint period_ends_;
   Nanos busy_time_{0};  // of the apply rounds in this period
   Nanos busy_time_since_release_{0};

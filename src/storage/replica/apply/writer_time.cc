@@ -21,8 +21,14 @@ Nanos WriterTime::lead_of_others(TimePoint now) const {
 void WriterTime::turn_to(Work work, TimePoint now) {
   MutexLock lock(mutex_);
   lead_ = lead_of_others(now);
+  if (work_ == Work::kBatch) of_batches_ += now - since_;
   work_ = work;
   since_ = now;
+}
+
+Nanos WriterTime::of_batches() {
+  MutexLock lock(mutex_);
+  return of_batches_;
 }
 
 bool WriterTime::is_busy_with_other_writes(TimePoint now) {

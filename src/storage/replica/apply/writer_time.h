@@ -23,6 +23,9 @@ class WriterTime {
   void turn_to(Work work, TimePoint now) EXCLUDES(mutex_);
   [[nodiscard]] bool is_busy_with_other_writes(TimePoint now) EXCLUDES(mutex_);
 
+  // All the time that it has spent on batches that have ended.
+  [[nodiscard]] Nanos of_batches() EXCLUDES(mutex_);
+
  private:
   [[nodiscard]] Nanos lead_of_others(TimePoint now) const REQUIRES(mutex_);
 
@@ -30,6 +33,7 @@ class WriterTime {
   Work work_ GUARDED_BY(mutex_) = Work::kNone;
   TimePoint since_ GUARDED_BY(mutex_);
   Nanos lead_ GUARDED_BY(mutex_){0};  // at `since_`
+  Nanos of_batches_ GUARDED_BY(mutex_){0};
 };
 
 }  // namespace rqlite::replica

@@ -78,15 +78,26 @@ Nanos Proposer::time_limit_of(command::UserView user, Nanos timeout) const {
 
 void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
                      std::unique_ptr<WriteCallback> callback) {
-  submit({{std::move(batch), place, std::nullopt, std::move(callback)}});
+  Write write{{std::move(batch), place, std::nullopt, std::move(callback)}};
+  if (const std::size_t bytes = write.batch.size(); place) {
+    write.bytes_ahead = queued_bytes_.fetch_add(bytes);
+    write.callback =
+        on_outcome([this, bytes, queue = std::move(write.callback)](Result<Applied> end) {
+          queued_bytes_ -= bytes;
+          end.ok() ? queue->applied(end->index, std::move(end->results))
+                   : queue->failed(end.error());
+        });
+  }
+  submit(std::move(write));
 }
 
 void Proposer::write_request(Bytes request, const WriteOptions& options,
                              std::unique_ptr<WriteCallback> callback) {
-  auto [origin, timeout] = options;
+  auto [origin, timeout, must_be_short] = options;
   if (origin && !is_forwardable(request, *origin)) return callback->failed(not_forwardable());
   if (origin) callback = origins_.add(*origin, std::move(callback));
   Write write{{std::move(request), std::nullopt, origin, std::move(callback)}, timeout};
+  write.must_be_short = must_be_short;
   if (timeout > Nanos(0)) write.deadline = later(clock_.now(), timeout);
   submit(std::move(write));
 }
@@ -118,8 +129,10 @@ WriteFacts Proposer::facts_of(Write& write, const Resources& resources) {
   return {.bytes = write.batch.size(),
           .has_one_request = requests <= 1,
           .is_queued = write.place.has_value(),
+          .bytes_ahead = write.bytes_ahead,
           .holds_gate = write.hold != nullptr,
           .only_deletes = needs_reserve && requests == 1 && only_deletes(first),
+          .must_be_short = write.must_be_short,
           .is_screened = write.is_screened,
           .timeout = write.timeout,
           .user_limit =
@@ -146,7 +159,7 @@ void Proposer::submit(Write write, Machine* machine) {
     }
     case kSplit:
       CHECK(!write.hold);
-      defer_beyond(plan.part_bytes_max, write, propose_again(write.timeout));
+      defer_beyond(plan.part_bytes_max, write, propose_again(write));
       return submit(std::move(write), machine);
     case kPreflight: {
       const Status status = preflight_.run(*machine, write, plan, now, write.deadline);
@@ -175,8 +188,12 @@ void Proposer::submit_between_rounds(Write write) {
   });
 }
 
-ProposeAgain Proposer::propose_again(Nanos timeout) {
-  return [this, timeout](DeferredWrite rest) { submit_between_rounds({std::move(rest), timeout}); };
+ProposeAgain Proposer::propose_again(const Write& write) {
+  return [this, timeout = write.timeout, must_be_short = write.must_be_short](DeferredWrite rest) {
+    Write again{std::move(rest), timeout};
+    again.must_be_short = must_be_short;
+    submit_between_rounds(std::move(again));
+  };
 }
 
 void Proposer::propose(Write write, const command::Header& header) {
@@ -184,8 +201,8 @@ void Proposer::propose(Write write, const command::Header& header) {
   if (header.is_tentative || header.first_steps != 0) {
     // Other writes would overtake the second entry.
     CHECK(!write.hold);
-    write.callback = continue_if_deferred(std::move(write.callback), write.deferrals,
-                                          propose_again(write.timeout));
+    write.callback =
+        continue_if_deferred(std::move(write.callback), write.deferrals, propose_again(write));
   }
   Bytes command = write.encode(std::move(write.batch), header);
   if (write.hold) return propose_now(std::move(command), std::move(write.callback));

@@ -99,8 +99,10 @@ class Proposer final : public Replacer::Log {
     Nanos timeout{0};                       // as in WriteOptions
     TimePoint deadline = TimePoint::max();  // of its statements, below level 6
     WriteGate::Hold hold = nullptr;         // which lets it pass, and ends with it
-    bool was_long = false;                  // these two as in WriteFacts
+    bool was_long = false;                  // these four as in WriteFacts
+    bool must_be_short = false;
     bool is_screened = false;
+    std::size_t bytes_ahead = 0;
   };
 
   // Measures them at most every Resources::kMeasureEvery.
@@ -111,7 +113,7 @@ class Proposer final : public Replacer::Log {
   // apply rounds.
   void submit(Write write, Machine* machine = nullptr);
   void submit_between_rounds(Write write);
-  [[nodiscard]] ProposeAgain propose_again(Nanos timeout);
+  [[nodiscard]] ProposeAgain propose_again(const Write& write);
   void propose(Write write, const command::Header& header);
   void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
   void propose_now(Bytes command, std::unique_ptr<WriteCallback> callback);
@@ -125,6 +127,7 @@ class Proposer final : public Replacer::Log {
   std::atomic<bool> has_ended_writes_{false};
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
+  std::atomic<std::size_t> queued_bytes_{0};  // of the batches that have no outcome yet
 
   ForwardedOrigins origins_;  // before all that holds callbacks
   const std::function<Resources()> measure_ = [this] { return log_.measure(); };

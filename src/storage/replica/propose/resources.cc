@@ -34,9 +34,9 @@ std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
 
 std::uint64_t Resources::first_steps(std::uint32_t level, Nanos timeout,
                                      std::size_t batch_bytes) const {
-  // A million take 4 to 20 ms, which a long write spends in vain. At level 6, the same writes are
+  // A long write spends them in vain. At level 6, the same writes are
   // long whichever release leads.
-  const std::uint64_t least = command::has_strict_first_attempts(level) ? 1'000'000 : 25'000'000;
+  const std::uint64_t least = command::has_strict_first_attempts(level) ? kShortSteps : 25'000'000;
   // Steps that read from the disk are so much slower than quick ones.
   constexpr int kSlowness = 16;
   // One step deletes up to 128 bytes. Their JSON may be twice as large, and is written twice.

@@ -20,6 +20,7 @@ constexpr std::uint64_t least_disk_budget(std::size_t batch_bytes) {
 // What a node has for applying writes. The leader derives the budget of each entry from its own.
 struct Resources {
   static constexpr std::chrono::milliseconds kMeasureEvery{100};
+  static constexpr std::uint64_t kShortSteps = 1'000'000;  // they take 4 to 20 ms
 
   Nanos write_timeout{0};  // 0: no limit
   std::uint64_t steps_per_second = 0;
@@ -69,6 +70,12 @@ struct Resources {
   // The most of a queue's batch that one entry may have. Members let each request store what it
   // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
   [[nodiscard]] std::uint64_t batch_bytes_max() const;
+  // How much a queue may have in flight, and how much memory a late commit may take.
+  [[nodiscard]] std::uint64_t in_flight_bytes_max() const {
+    constexpr std::uint64_t kBytesMax = 32 << 20;
+    return std::min(
+        {memory_bytes == 0 ? kBytesMax : memory_bytes / 32, 4 * batch_bytes_max(), kBytesMax});
+  }
 
   // For the writer's page cache. A statement that changes more pages writes some of them again and
   // again: a large DELETE does so with those of an index.

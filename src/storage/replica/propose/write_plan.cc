@@ -45,8 +45,14 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   WritePlan plan{.header = header};
   if (write.bytes == 0) return plan;
   if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
+  if (write.must_be_short &&
+      (!command::has_open_entries(header.level) || must_open(resources, write)))
+    return refused({Code::kUnavailable, "the write may take long"});
   const bool is_full = resources.takes_no_rows();
   if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
+  // No measurement includes the rows of those batches, and a follower knows only its own disk.
+  if (write.bytes_ahead > 8 * resources.batch_bytes_max())
+    return refused({Code::kUnavailable, "the batches in flight may need the free disk space"});
   const Nanos time_limit = lower_limit(write.timeout, write.user_limit);
   if (write.has_one_request &&
       !resources.log_can_take(write.bytes, write.only_deletes || write.is_screened)) {
@@ -74,7 +80,8 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
       resources.first_steps(header.level, write.is_queued ? Nanos(0) : time_limit, write.bytes);
   if (!must_open(resources, write)) {
     plan.header.is_tentative = is_short;
-    plan.header.first_steps = first_steps;
+    plan.header.first_steps =
+        write.must_be_short ? std::min(first_steps, Resources::kShortSteps) : first_steps;
     return plan;
   }
   if (!write.has_one_request) return split_at(0);

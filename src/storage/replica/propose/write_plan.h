@@ -18,10 +18,12 @@ struct WriteFacts {
   std::size_t bytes = 0;  // 0: a barrier
   bool has_one_request = true;
   bool is_queued = false;
-  bool holds_gate = false;    // no other write may come before it
-  bool only_deletes = false;  // found out only if it may need the reserve
-  bool is_screened = false;   // it has passed the step kScreen
-  Nanos timeout{0};           // the client's; zero or less: none
+  std::size_t bytes_ahead = 0;  // of a batch: of those of all queues that are in flight before it
+  bool holds_gate = false;      // no other write may come before it
+  bool only_deletes = false;    // found out only if it may need the reserve
+  bool must_be_short = false;   // see WriteOptions
+  bool is_screened = false;     // it has passed the step kScreen
+  Nanos timeout{0};             // the client's; zero or less: none
   // These three concern its first request.
   Nanos user_limit{0};    // on the time of its user's writes; zero or less: none
   int deferrals = 0;      // see DeferredWrite

@@ -118,9 +118,9 @@ raft::Index AppliedIndex::readable() {
   return std::max(value_, open_);
 }
 
-bool AppliedIndex::anybody_waits() {
+bool AppliedIndex::anybody_waits(raft::Index index) {
   MutexLock lock(mutex_);
-  return !waiters_.empty();
+  return !waiters_.empty() && waiters_.begin()->first <= index;
 }
 
 }  // namespace rqlite::replica

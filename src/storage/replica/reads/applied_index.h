@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <utility>
@@ -44,7 +45,8 @@ class AppliedIndex {
   [[nodiscard]] raft::Index value() EXCLUDES(mutex_);
   // The highest index for which when_readable() does not wait.
   [[nodiscard]] raft::Index readable() EXCLUDES(mutex_);
-  [[nodiscard]] bool anybody_waits() EXCLUDES(mutex_);
+  // Whether a caller waits for an index up to `index`.
+  [[nodiscard]] bool anybody_waits(raft::Index index = raft::Index(UINT64_MAX)) EXCLUDES(mutex_);
 
  private:
   struct Waiter {

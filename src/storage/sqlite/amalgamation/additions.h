@@ -36,6 +36,7 @@ unsigned long rqlite_take_unreported_frames(struct sqlite3* database);
 long long rqlite_wal_database_bytes(struct sqlite3* database);
 long long rqlite_free_page_bytes(struct sqlite3* database);
 void rqlite_enlarge_cache(struct sqlite3* database, int kib);
+int rqlite_dirty_pages(struct sqlite3* database, int* pages_max);
 int rqlite_is_open_elsewhere(struct sqlite3* database);
 signed char* rqlite_next_auto_vacuum(struct sqlite3* database);
 unsigned int rqlite_commits(struct sqlite3* database);

@@ -196,6 +196,13 @@ void rqlite_enlarge_cache(sqlite3 *database, int kib) {
   if (usual < 0) sqlite3BtreeSetCacheSize(main->pBt, MIN(usual, -kib));
 }
 
+// The changed pages in that cache, and how many it can hold.
+int rqlite_dirty_pages(sqlite3 *database, int *pages_max) {
+  PCache *cache = sqlite3BtreePager(database->aDb[0].pBt)->pPCache;
+  *pages_max = numberOfCachePages(cache);
+  return cache->nDirty;
+}
+
 // Whether another process has the main database's file open: SQLite then holds a lock on it.
 int rqlite_is_open_elsewhere(sqlite3 *database) {
   const sqlite3_file *file = sqlite3PagerFile(sqlite3BtreePager(database->aDb[0].pBt));

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/base/check.h"
@@ -64,6 +65,9 @@ struct EntryVfs::State {
   FileWatcher* watcher = nullptr;
   std::function<bool()> refuses_writes;
   std::int64_t wal_end = 0;
+  bool gathers_frames = false;
+  std::string piece;  // frames that are not written yet
+  std::int64_t piece_offset = 0;
   bool leaves_read_marks = false;
   int refused_marks = 0;  // since the connection last got a read lock
 
@@ -105,6 +109,43 @@ struct EntryVfs::State {
     return flags == (SQLITE_SHM_LOCK | SQLITE_SHM_EXCLUSIVE) && refused_marks++ < kMarks;
   }
 
+  int write(sqlite3_file* file, std::string_view bytes, std::int64_t offset) {
+    const Methods& ours = Methods::of(file);
+    if (refuses_writes && refuses_writes()) return SQLITE_FULL;
+    if (ours.role == FileRole::kWal)
+      wal_end = std::max(offset == 0 ? 0 : wal_end, offset + std::ssize(bytes));
+    if (ours.is_watched())
+      watcher->before_write(ours.file(), static_cast<std::uint64_t>(offset), bytes.size());
+    const bool outer = std::exchange(writes_for_entry, true);
+    const int code = ours.base->xWrite(file, bytes.data(), static_cast<int>(bytes.size()), offset);
+    writes_for_entry = outer;
+    return note(code, ours.role);
+  }
+
+  int write_piece(sqlite3_file* wal) {
+    const int code = piece.empty() ? SQLITE_OK : write(wal, piece, piece_offset);
+    piece.clear();
+    return code;
+  }
+
+  // SQLite's "WAL-mode File Format", 4.1: a frame is a header and a page. Bytes 4 to 7 of the
+  // header are zero, except in the last frame of a commit.
+  int gather(sqlite3_file* wal, std::string_view bytes, std::int64_t offset) {
+    constexpr std::size_t kHeaderBytes = 24;
+    constexpr std::size_t kPageBytesMin = 512;
+    constexpr std::size_t kPieceBytes = 128 << 10;  // SQLite's own VFS writes only less at once
+    const bool is_frame =
+        bytes.size() % kPageBytesMin == kHeaderBytes && bytes.size() > kHeaderBytes;
+    if (!is_frame || offset != piece_offset + std::ssize(piece)) {
+      if (const int code = write_piece(wal); code != SQLITE_OK) return code;
+    }
+    if (!is_frame) return write(wal, bytes, offset);
+    if (piece.empty()) piece_offset = offset;
+    piece += bytes;
+    const bool is_last = bytes.substr(4, 4) != std::string_view("\0\0\0\0", 4);
+    return is_last || piece.size() + bytes.size() >= kPieceBytes ? write_piece(wal) : SQLITE_OK;
+  }
+
   const sqlite3_io_methods* watched(const sqlite3_io_methods* original, FileRole role) {
     for (std::size_t i = 0; i < methods_used; i++) {
       if (methods[i].base == original && methods[i].role == role) return &methods[i].table;
@@ -114,19 +155,10 @@ struct EntryVfs::State {
     added = {*original, original, this, role};
     added.table.xWrite = [](sqlite3_file* file, const void* from, int size, sqlite3_int64 offset) {
       const Methods& ours = Methods::of(file);
-      if (ours.owner->refuses_writes && ours.owner->refuses_writes()) return SQLITE_FULL;
-      if (ours.role == FileRole::kWal) {
-        std::int64_t& end = ours.owner->wal_end;
-        end = std::max<std::int64_t>(offset == 0 ? 0 : end, offset + size);
-      }
-      if (ours.is_watched()) {
-        ours.owner->watcher->before_write(ours.file(), static_cast<std::uint64_t>(offset),
-                                          static_cast<std::uint64_t>(size));
-      }
-      const bool outer = std::exchange(writes_for_entry, true);
-      const int code = ours.base->xWrite(file, from, size, offset);
-      writes_for_entry = outer;
-      return ours.owner->note(code, ours.role);
+      const std::string_view bytes(static_cast<const char*>(from), static_cast<std::size_t>(size));
+      return ours.role == FileRole::kWal && ours.owner->gathers_frames
+                 ? ours.owner->gather(file, bytes, offset)
+                 : ours.owner->write(file, bytes, offset);
     };
     added.table.xTruncate = [](sqlite3_file* file, sqlite3_int64 size) {
       const Methods& ours = Methods::of(file);
@@ -144,6 +176,8 @@ struct EntryVfs::State {
     }
     added.table.xRead = [](sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
       const Methods& ours = Methods::of(file);
+      const int written = ours.role == FileRole::kWal ? ours.owner->write_piece(file) : SQLITE_OK;
+      if (written != SQLITE_OK) return written;
       const int code = ours.base->xRead(file, to, size, offset);
       if ((code & 0xff) == SQLITE_IOERR && code != SQLITE_IOERR_SHORT_READ &&
           ours.role != FileRole::kTemporary && !ours.owner->ignores_failed_reads) {
@@ -197,6 +231,11 @@ void EntryVfs::set_watcher(FileWatcher* watcher) { state_->watcher = watcher; }
 
 void EntryVfs::refuse_writes_while(std::function<bool()> condition) {
   state_->refuses_writes = std::move(condition);
+}
+
+void EntryVfs::gather_frames(bool is_on) {
+  state_->gathers_frames = is_on;
+  state_->piece.clear();
 }
 
 std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }

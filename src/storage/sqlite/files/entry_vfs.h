@@ -42,6 +42,11 @@ class EntryVfs {
   // which VACUUM copies the database back. Null: they do not.
   void refuse_writes_while(std::function<bool()> condition);
 
+  // While this is on, adjacent frames of the WAL reach the file in pieces of up to 128 KiB, which
+  // takes a tenth of the time. Only for a COMMIT that is rolled back if it fails: a write may
+  // return the error of earlier frames, and turning this off drops those that wait.
+  void gather_frames(bool is_on);
+
   // How far writes to the WAL have reached, or tried to, since it last restarted.
   [[nodiscard]] std::int64_t wal_end() const;
 

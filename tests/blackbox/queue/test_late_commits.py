@@ -1,0 +1,72 @@
+"""Under scattered writes, many batches share a commit."""
+
+import itertools
+
+import pytest
+
+from node import eventually
+
+# Each row changes a page of its own in both indexes.
+SCHEMA = ["CREATE TABLE t(n, a DEFAULT (randomblob(200)) UNIQUE, b DEFAULT (randomblob(200)) UNIQUE)",
+          "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 30000) "
+          "INSERT INTO t(n) SELECT NULL FROM c"]
+BURST = 500
+
+
+def queue_burst(connection, numbers):
+    """Sends requests without a pause, and returns when all are acknowledged."""
+    bodies = [b'[["INSERT INTO t(n) VALUES(?)",%d]]' % n for n in itertools.islice(numbers, BURST)]
+    head = b"POST /db/execute?queue HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n"
+    connection.sendall(b"".join(head % len(body) + body for body in bodies))
+    received = b""
+    while received.count(b"}") < BURST:
+        received += (piece := connection.recv(1 << 16))
+        assert piece
+    assert received.count(b"sequence_number") == BURST
+
+
+def load_until_late(node, numbers):
+    """Returns while more batches are in flight than a queue has without late commits."""
+    with node.connect() as connection:
+        eventually(lambda: queue_burst(connection, numbers) or node.client.queue_report()["in_flight"] > 5000,
+                   within=60, every=0)
+
+
+def check_rows(node, numbers):
+    assert node.client.queue("[]", "wait").status == 200
+    assert node.client.column("SELECT n FROM t WHERE n NOT NULL ORDER BY rowid") == list(range(next(numbers)))
+
+
+@pytest.mark.parametrize("end", ["kill", "stop"])
+@pytest.mark.slow
+def test_requests_are_stored_once_and_in_order(start_node, end):
+    node = start_node("-write-queue-timeout", "50ms")
+    node.client.must(*SCHEMA)
+    numbers = itertools.count()
+    load_until_late(node, numbers)
+    getattr(node, end)()
+    node.start()
+    check_rows(node, numbers)
+
+
+@pytest.mark.parametrize("victim", [0, 1])
+@pytest.mark.slow
+def test_queue_of_a_follower_survives_a_kill(trio, victim):
+    trio[0].client.must("DROP TABLE t", *SCHEMA)
+    numbers = itertools.count()
+    load_until_late(trio[1], numbers)
+    trio[victim].kill()
+    trio[victim].start()
+    eventually(lambda: trio[1].client.queue("[]", "wait").status == 200)
+    check_rows(trio[1], numbers)
+    trio.wait_until_equal()
+
+
+@pytest.mark.slow
+def test_plain_write_follows_all_queued_rows(start_node):
+    node = start_node()
+    node.client.must(*SCHEMA, "CREATE TABLE seen(count)")
+    numbers = itertools.count()
+    load_until_late(node, numbers)
+    node.client.must("INSERT INTO seen SELECT count(n) FROM t")
+    assert node.client.value("SELECT count FROM seen") == next(numbers)

@@ -1,0 +1,164 @@
+#include "storage/replica/apply/late_commit.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "fakes/machine_fixture.h"
+#include "storage/replica/apply/applier.h"
+
+namespace rqlite::replica {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST(LateCommitTest, RoundWaitsByItsPagesWithinAllLimits) {
+  const TimePoint began(1h);
+  const auto round = [began](int pages, Nanos busy_for) {
+    return LateCommit::Round{began, began + busy_for, {pages, 40'000}};
+  };
+  const LateCommit rule;
+  EXPECT_EQ(rule.due(round(63, 0s)), TimePoint::min());
+  EXPECT_EQ(rule.due(round(200, 0s)), began + 20ms);
+  EXPECT_EQ(rule.due(round(5000, 50ms)), began + 150ms);
+  EXPECT_EQ(rule.due(round(30'000, 990ms)), began + 1s);
+  EXPECT_EQ(rule.due(round(30'001, 0s)), TimePoint::min());
+  LateCommit::Round failing = round(200, 0s);
+  failing.result_bytes = 100'000;
+  EXPECT_EQ(rule.due(failing), TimePoint::min());
+  LateCommit::Round large = round(200, 0s);
+  large.has_memory = false;
+  EXPECT_EQ(rule.due(large), TimePoint::min());
+}
+
+// An applier with an open round: entry 3, a batch that has changed many pages.
+class OpenRoundTest : public ::testing::Test, private Applier::Listener {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(member_.open().ok());
+    ASSERT_TRUE(member_.apply({{.sql = {"CREATE TABLE t(n UNIQUE, v)"}}}).ok());
+    Applier::Listener& listener = *this;
+    applier_.emplace(member_.machine(), member_.applied(), member_.clock(), listener, 1s);
+    empty_ = member_.dump();
+    pass_on(batch("INSERT INTO t VALUES(1, zeroblob(400000))"));
+    work();
+    ASSERT_TRUE(member_.machine().is_round_open());
+  }
+
+  Bytes batch(const std::string& sql) const { return command_of({{.sql = {sql}}}, next_); }
+  static Bytes plain(const std::string& sql) {
+    return command::encode_command(batch_of({{.sql = {sql}}}), {});
+  }
+  void pass_on(Bytes command) {
+    std::vector<raft::Committed> entries(1);
+    entries[0].index = raft::Index(next_++);
+    entries[0].term = raft::Term(1);
+    entries[0].proposal = std::make_unique<WriteProposal>(
+        std::move(command), on_done([this](const Status& told) { told_.push_back(told.code()); }));
+    (void)applier_->apply(std::move(entries));
+  }
+  void work() {
+    while (applier_->work() && applier_->has_work()) continue;
+  }
+  std::uint64_t applied() { return member_.applied().value().value(); }
+
+  SimFileSystem files_;
+  MachineOnDisk member_{files_, {}};
+  std::optional<Applier> applier_;
+  std::string empty_;
+  std::uint64_t next_ = 3;
+  std::vector<Code> told_;
+  raft::Index reported_;
+
+ private:
+  void on_applied(raft::Index index) override { reported_ = index; }
+  void on_look() override {}
+  void expire_waiting() override {}
+  void on_status(const raft::Core::Status&) override {}
+  void on_snapshot_wanted() override {}
+  void on_failure(const Status& why) override { ADD_FAILURE() << why.text(); }
+};
+
+TEST_F(OpenRoundTest, NothingCountsAsAppliedBeforeTheOneCommit) {
+  const std::uint64_t commits = member_.writer().commits();
+  pass_on(batch("INSERT INTO t VALUES(2, 2)"));
+  work();
+  EXPECT_EQ(member_.dump(), empty_);
+  EXPECT_TRUE(applied() == 2 && told_.empty() && reported_ == raft::Index());
+  EXPECT_EQ(applier_->view_if_idle(), nullptr);
+  EXPECT_FALSE(member_.writer().running().report().has_value());
+  EXPECT_LE(applier_->due(), member_.clock().now() + 2ms);
+  member_.clock().advance(100ms);
+  work();
+  EXPECT_NE(member_.dump(), empty_);
+  EXPECT_TRUE(applied() == 4 && told_.size() == 2 && reported_ == raft::Index(4));
+  EXPECT_EQ(member_.writer().commits(), commits + 1);
+}
+
+TEST_F(OpenRoundTest, EndsForAPlainWrite) {
+  pass_on(plain("INSERT INTO t VALUES(2, 2)"));
+  work();
+  EXPECT_EQ(applied(), 4U);
+}
+
+TEST_F(OpenRoundTest, EndsOnlyForAReadOfItsOwnEntries) {
+  member_.applied().when(raft::Index(4), TimePoint::max(), [](const Status&) {});
+  work();
+  EXPECT_EQ(applied(), 2U);
+  member_.applied().when_readable(raft::Index(3), TimePoint::max(), [](const Status&) {});
+  work();
+  EXPECT_EQ(applied(), 3U);
+}
+
+TEST_F(OpenRoundTest, EndsBeforeAJob) {
+  std::uint64_t seen = 0;
+  applier_->run_between(
+      [&](const Result<Machine*>& machine) { seen = (*machine)->now().index.value(); });
+  work();
+  EXPECT_EQ(seen, 3U);
+}
+
+TEST_F(OpenRoundTest, EndsForARequestedSnapshot) {
+  member_.snapshotter().request([](const snapshot::Snapshotter::Outcome&) {});
+  applier_->expect_work();
+  work();
+  EXPECT_EQ(applied(), 3U);
+}
+
+TEST_F(OpenRoundTest, EndsBeforeAStop) {
+  applier_->stop();
+  work();
+  EXPECT_FALSE(applier_->work());
+  EXPECT_EQ(told_, std::vector{Code::kOk});
+}
+
+TEST_F(OpenRoundTest, RunsAgainIfARequestRollsItBack) {
+  pass_on(batch("INSERT OR ROLLBACK INTO t VALUES(1, 'again')"));
+  pass_on(plain("DELETE FROM t WHERE n = 1 AND length(v) = 400000 AND changes() = 0"));
+  work();
+  EXPECT_EQ(applied(), 5U);
+  EXPECT_EQ(member_.dump(), empty_);
+  EXPECT_EQ(member_.writer().state().counters.total_changes, 2);
+}
+
+TEST_F(OpenRoundTest, CommitWaitsForDiskSpace) {
+  files_.set_capacity(files_.used_bytes() + 200'000);
+  member_.clock().advance(100ms);
+  work();
+  EXPECT_EQ(applier_->stalled().code(), Code::kDiskFull);
+  EXPECT_EQ(member_.dump(), empty_);
+  files_.set_capacity(std::nullopt);
+  member_.clock().advance(1s);
+  work();
+  EXPECT_EQ(applied(), 3U);
+  EXPECT_EQ(member_.writer().state().counters.total_changes, 1);
+}
+
+}  // namespace
+}  // namespace rqlite::replica
