@@ -169,10 +169,11 @@ groups:
         expr: >-
           max by (job, name) (rqlite_job_last_due_timestamp_seconds)
           - max by (job, name) (max_over_time(rqlite_job_last_success_timestamp_seconds[8d])) > 300
+          or max by (job, name) (rqlite_job_behind) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The scheduled job {{ $labels.name }} of {{ $labels.job }} fails or does not run"
+          summary: "The scheduled job {{ $labels.name }} of {{ $labels.job }} fails, does not run, or does not end"
       - alert: RqliteCertificateExpires
         expr: >-
           rqlite_http_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -151,6 +151,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       [=, this] { return check_data_with_peers(stop_is_wanted); },
       [this] { return open_store().with_context(kStore); },
       [this] { return check_may_join(options_, *store_).with_context(kCluster); },
+      cannot_fail([this] { jobs_.check(store_->database()); }),
       [this] { return open_to_all().with_context(kStore); },
       cannot_fail([this] { export_metrics(); }),
       [=, this] { return get_into_cluster(stop_is_wanted).with_context(kCluster); },
@@ -185,7 +186,7 @@ void Node::finish_start() {
   restore_.start();
   teardown_.add(Phase::kServices, [this] { restore_.stop(); });
   say_ready(options_, tls_ != nullptr, store_->member());
-  jobs_.start(store_->member(), services_->requests);
+  jobs_.start(*store_, services_->requests);
   teardown_.add(Phase::kServices, [this] { jobs_.stop(); });
   has_started_ = true;
 }

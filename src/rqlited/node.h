@@ -202,7 +202,7 @@ class Node final : private Drain::Node {
       restore_context(options_, clock_, connection_, start_stop_.get_token())};
   const monitoring::Backups monitored_backups_{restore_, clock_};
   ExportedMetrics exported_{options_, clock_};
-  ScheduledJobs jobs_{options_.jobs, clock_};
+  ScheduledJobs jobs_{options_.jobs, options_.vacuum_into_dir, clock_};
   SecondCluster second_cluster_;
 };
 

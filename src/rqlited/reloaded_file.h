@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,12 +56,16 @@ class ReloadedFile {
   }
 
  protected:
-  using Parse = Result<Shared> (*)(const std::string& path, const Bytes& text);
+  using Parse = std::function<Result<Shared>(const std::string& path, const Bytes& text)>;
 
   // `name` is a constant, for the log. `files` and `clock` must outlive this object.
   ReloadedFile(std::string_view name, Parse parse, const std::string& path, FileSystem& files,
                const Clock& clock)
-      : name_(name), parse_(parse), path_(path), files_(files), file_(files, clock, {path}) {}
+      : name_(name),
+        parse_(std::move(parse)),
+        path_(path),
+        files_(files),
+        file_(files, clock, {path}) {}
 
  private:
   const std::string_view name_;

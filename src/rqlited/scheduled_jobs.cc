@@ -1,5 +1,6 @@
 #include "rqlited/scheduled_jobs.h"
 
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -11,8 +12,9 @@ namespace {
 
 using JobState = jobs::Schedule::State;
 
-Result<JobsFile::Shared> parse_jobs_file(const std::string& path, const Bytes& text) {
-  Result<std::vector<jobs::Job>> all = jobs::parse_jobs(text);
+Result<JobsFile::Shared> parse_jobs_file(const std::string& copies, const std::string& path,
+                                         const Bytes& text) {
+  Result<std::vector<jobs::Job>> all = jobs::parse_jobs(text, copies);
   if (!all.ok()) return all.error().with_context(path);
   return std::make_shared<const std::vector<jobs::Job>>(*std::move(all));
 }
@@ -23,11 +25,13 @@ std::string time_or_nothing(std::optional<WallTime> time) {
 
 }  // namespace
 
-JobsFile::JobsFile(const std::string& path, FileSystem& files, const Clock& clock)
-    : ReloadedFile("list of jobs", parse_jobs_file, path, files, clock) {}
+JobsFile::JobsFile(const std::string& path, const std::string& copies, FileSystem& files,
+                   const Clock& clock)
+    : ReloadedFile("list of jobs", std::bind_front(parse_jobs_file, copies), path, files, clock) {}
 
-ScheduledJobs::ScheduledJobs(const std::string& path, const Clock& clock) : runner_(clock) {
-  if (!path.empty()) file_.emplace(path, posix_file_system(), clock);
+ScheduledJobs::ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock)
+    : runner_(clock) {
+  if (!path.empty()) file_.emplace(path, copies, posix_file_system(), clock);
 }
 
 Status ScheduledJobs::open() {
@@ -41,8 +45,8 @@ void ScheduledJobs::reload() {
   if (const auto all = file_ ? file_->look(/*is_asked=*/true) : nullptr) runner_.set_jobs(*all);
 }
 
-void ScheduledJobs::start(replica::ClusterMember& self, requests::Requests& requests) {
-  if (file_) runner_.start(self, requests);
+void ScheduledJobs::start(replica::Store& store, requests::Requests& requests) {
+  if (file_) runner_.start(store, requests);
 }
 
 void ScheduledJobs::add_to(json::JsonTree& tree) const {
@@ -53,6 +57,7 @@ void ScheduledJobs::add_to(json::JsonTree& tree) const {
     status["last_success"] = time_or_nothing(each.last_success);
     status["rows"] = each.last_rows;
     status["error"] = each.error;
+    status["warning"] = each.mistake.empty() && each.is_behind ? jobs::kIsBehind : each.mistake;
   }
 }
 
@@ -73,6 +78,8 @@ void ScheduledJobs::add_to(monitoring::MetricsText& text) const {
   text.gauge("rqlite_job_last_success_timestamp_seconds",
              "Unix time of the job's last successful run on this node, or 0.");
   add_samples([&](const JobState& each) { return unix_time(each.last_success); });
+  text.gauge("rqlite_job_behind", "1 while the job still repeats although it is due again.");
+  add_samples([](const JobState& each) { return std::uint64_t{each.is_behind}; });
   text.counter("rqlite_job_rows_total", "Rows that the job's runs on this node have changed.");
   add_samples([](const JobState& each) { return each.rows; });
   text.counter("rqlite_job_failures_total", "Failed runs of the job on this node.");

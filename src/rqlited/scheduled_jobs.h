@@ -12,7 +12,8 @@ namespace rqlite::rqlited {
 
 class JobsFile : public ReloadedFile<std::vector<jobs::Job>> {
  public:
-  JobsFile(const std::string& path, FileSystem& files, const Clock& clock);
+  JobsFile(const std::string& path, const std::string& copies, FileSystem& files,
+           const Clock& clock);
 };
 
 // -jobs. Without it, all methods do nothing.
@@ -20,14 +21,18 @@ class JobsFile : public ReloadedFile<std::vector<jobs::Job>> {
 // Threads: the main thread, except that add_to() may run on any.
 class ScheduledJobs {
  public:
-  ScheduledJobs(const std::string& path, const Clock& clock);  // `clock` must outlive it
+  // `copies` is -vacuum-into-dir. `clock` must outlive it.
+  ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock);
 
   // Fails if the file is invalid.
   Status open();
   // Keeps the present jobs if it is, and logs either outcome.
   void reload();
   // As for jobs::Runner.
-  void start(replica::ClusterMember& self, requests::Requests& requests);
+  void check(replica::Database& database) {
+    if (file_) runner_.check(database);
+  }
+  void start(replica::Store& store, requests::Requests& requests);
   void stop() { runner_.stop(); }
 
   void add_to(json::JsonTree& tree) const;

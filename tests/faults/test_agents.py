@@ -71,7 +71,7 @@ def start_agent(agent, home):
 
     def start(node):
         section = GUIDE.split(f"\n## {agent.heading}\n")[1].split("\n## ")[0]
-        table, output = re.findall(r"```\w+\n(.*?)```", section, re.S)
+        table, output, _ = re.findall(r"```\w+\n(.*?)```", section, re.S)
         assert "localhost:4001" in output
         node.client.must(table)
         path = home / "input"

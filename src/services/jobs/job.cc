@@ -9,9 +9,12 @@
 #include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/json/json_view.h"
+#include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "services/requests/statements.h"
 #include "storage/command/user.h"
+#include "storage/sqlite/connection.h"
+#include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::jobs {
 namespace {
@@ -31,11 +34,11 @@ Status read_duration(JsonView value, Nanos least, Nanos& to) {
   return to >= least ? Status() : invalid("must be at least " + format_duration(least));
 }
 
-Status read_sql(JsonView value, Job& job) {
+Status read_sql(JsonView value, const std::string& copies, Job& job) {
   const std::vector<JsonView> texts = value.is_array() ? value.elements() : std::vector{value};
   // With `native`, only a statement that changes rows counts any, so `repeat` ends.
   requests::StatementsWriter writer(
-      {.transaction = texts.size() > 1, .unified = true, .native = true});
+      {.transaction = texts.size() > 1, .timings = true, .unified = true, .native = true});
   writer.set_user({.name = std::string(command::kJobUserStart) + job.name, .limits = {}});
   const Status wrong = invalid("must be one statement, or a list of single statements");
   for (const JsonView each : texts) {
@@ -46,27 +49,28 @@ Status read_sql(JsonView value, Job& job) {
   }
   requests::Statements statements = writer.finish();
   if (statements.count == 0) return wrong;
-  if (const std::string why = requests::refusal(statements, ""); !why.empty()) return invalid(why);
+  if (const std::string why = requests::refusal(statements, copies); !why.empty())
+    return invalid(why);
   job.request = std::move(statements.encoded);
   return {};
 }
 
-Status read_key(const std::string& key, JsonView value, Job& job) {
+Status read_key(const std::string& key, JsonView value, const std::string& copies, Job& job) {
   if (key == "name") return {};
   if (key == "every") return read_duration(value, 1s, job.every);
   if (key == "offset") return read_duration(value, 0s, job.offset);
   if (key == "timeout") return read_duration(value, 1ms, job.timeout);
-  if (key == "sql") return read_sql(value, job);
+  if (key == "sql") return read_sql(value, copies, job);
   if (key != "repeat") return invalid("is none of name, every, offset, sql, repeat and timeout");
   job.repeats = value.json() == "true";
   return job.repeats || value.json() == "false" ? Status() : invalid("must be true or false");
 }
 
-Status read_keys(JsonView object, Job& job) {
+Status read_keys(JsonView object, const std::string& copies, Job& job) {
   std::set<std::string> keys;
   for (const auto& [key, value] : object.members()) {
     const Status read =
-        keys.insert(key).second ? read_key(key, value, job) : invalid("occurs twice");
+        keys.insert(key).second ? read_key(key, value, copies, job) : invalid("occurs twice");
     RETURN_IF_ERROR(read.with_context(fmt::format(R"(key "{}")", key)));
   }
   for (const char* key : {"every", "sql"}) {
@@ -75,9 +79,36 @@ Status read_keys(JsonView object, Job& job) {
   return {};
 }
 
+sqlite::Error compile(sqlite::Connection& reader, std::string_view sql,
+                      bool refuses_quoted_strings) {
+  sqlite::Error error;
+  reader.refuse_quoted_strings(refuses_quoted_strings);
+  (void)reader.prepare(sql, false, error);
+  reader.refuse_quoted_strings(false);
+  return error;
+}
+
 }  // namespace
 
-Result<std::vector<Job>> parse_jobs(std::string_view json) {
+std::string find_mistake(const Job& job, sqlite::Connection& reader) {
+  using enum sql::Keyword;
+  (void)reader.refresh_schema();
+  for (command::RequestReader request(command::first_request(job.request)); request.next_text();) {
+    if (auto error = sqlite::syntax_error(reader, request.sql())) return *std::move(error);
+    const sql::Keyword first = sql::first_keyword(request.sql());
+    if (request.flags().transaction &&
+        (first == kBegin || first == kVacuum || first == kVacuumInto))
+      return "a list runs as one transaction, so it cannot have BEGIN or VACUUM";
+    // To compile a PRAGMA would run it.
+    if (first != kOther || !compile(reader, request.sql(), false).ok()) continue;
+    // SQLite takes an unknown name in double quotes for a string, so a condition may match all
+    // rows.
+    if (sqlite::Error error = compile(reader, request.sql(), true); !error.ok()) return error.text;
+  }
+  return "";
+}
+
+Result<std::vector<Job>> parse_jobs(std::string_view json, const std::string& copies) {
   const Result<JsonView> list = JsonView::parse(json);
   if (!list.ok()) return list.error();
   if (!list->is_array()) return invalid("the file must be a list of jobs: [{…}, {…}]");
@@ -90,7 +121,8 @@ Result<std::vector<Job>> parse_jobs(std::string_view json) {
                       jobs.size() + 1));
     }
     const bool is_new = std::ranges::find(jobs, job.name, &Job::name) == jobs.end();
-    const Status read = is_new ? read_keys(object, job) : invalid(R"(key "name": is taken)");
+    const Status read =
+        is_new ? read_keys(object, copies, job) : invalid(R"(key "name": is taken)");
     RETURN_IF_ERROR(read.with_context(fmt::format(R"(job "{}")", job.name)));
     jobs.push_back(std::move(job));
   }

@@ -9,6 +9,10 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 
+namespace rqlite::sqlite {
+class Connection;
+}  // namespace rqlite::sqlite
+
 namespace rqlite::jobs {
 
 // docs/guides/jobs.md has the meaning of the keys.
@@ -21,7 +25,11 @@ struct Job {
   Bytes request = {};  // encoded, with the user "job:<name>"
 };
 
-// An error names the job and the key.
-Result<std::vector<Job>> parse_jobs(std::string_view json);
+// An error names the job and the key. `copies`: as in requests::refusal().
+Result<std::vector<Job>> parse_jobs(std::string_view json, const std::string& copies = {});
+
+// What is wrong with the job's SQL, as far as the schema of `reader` shows it; empty if nothing is.
+// Tables and columns that may be created later are no mistake.
+std::string find_mistake(const Job& job, sqlite::Connection& reader);
 
 }  // namespace rqlite::jobs

@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "common/base/log.h"
 #include "services/requests/requests.h"
-#include "storage/replica/members/cluster_member.h"
+#include "storage/replica/store.h"
 
 namespace rqlite::jobs {
 
@@ -19,17 +22,46 @@ Result<std::uint64_t> changed_rows(const command::RequestResult& run) {
   return rows;
 }
 
+namespace {
+
+Status add_run(const command::RequestResult& run, Schedule::Outcome& to) {
+  const Result<std::uint64_t> rows = changed_rows(run);
+  if (!rows.ok()) return rows.error();
+  to.runs++;
+  to.rows += *rows;
+  to.has_more &= *rows > 0;
+  for (const command::StatementResult& each : run.statements)
+    to.took += std::chrono::duration_cast<Nanos>(std::chrono::duration<double>(each.seconds));
+  return {};
+}
+
+}  // namespace
+
 Runner::Runner(const Clock& clock)
     : clock_(clock), pause_(std::make_shared<Pause>(clock)), schedule_(clock) {}
 
 void Runner::set_jobs(const std::vector<Job>& jobs) {
   MutexLock lock(mutex_);
   schedule_.set_jobs(jobs);
+  check_at_ = {};
 }
 
-void Runner::start(replica::ClusterMember& self, requests::Requests& requests) {
-  thread_ = Thread("jobs", [this, &self, &requests] {
-    while (pause_->sleep(run_next(self, requests))) {
+void Runner::check(replica::Database& database) {
+  MutexLock lock(mutex_);
+  if (clock_.now() < check_at_) return;
+  const std::optional<execution::ReaderPool::Reader> reader = database.try_reader();
+  if (!reader) return;
+  check_at_ = clock_.now() + std::chrono::seconds(10);
+  for (const Schedule::State& each : schedule_.states()) {
+    const std::string mistake = find_mistake(each.job, reader->connection());
+    if (schedule_.note_mistake(each.job.name, mistake) && !mistake.empty())
+      warn("store", R"(job "{}": {})", each.job.name, mistake);
+  }
+}
+
+void Runner::start(replica::Store& store, requests::Requests& requests) {
+  thread_ = Thread("jobs", [this, &store, &requests] {
+    while (pause_->sleep(run_next(store, requests))) {
       for (const std::string& line : failures_.take_lines(clock_.now())) log("store", "{}", line);
     }
   });
@@ -45,25 +77,43 @@ std::vector<Schedule::State> Runner::states() const {
   return schedule_.states();
 }
 
-Nanos Runner::run_next(replica::ClusterMember& self, requests::Requests& requests) {
-  const bool leads = self.is_leader() && self.is_ready();
-  std::optional<Job> job;
+Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
+  check(store.database());
+  const bool leads = store.member().is_leader() && store.member().is_ready();
+  std::optional<Schedule::State> next;
   {
     MutexLock lock(mutex_);
-    job = schedule_.take_next(leads);
-    if (!job) return schedule_.time_to_wait();
+    next = schedule_.take_next(leads, store.written_before_term());
+    if (!next) return schedule_.time_to_wait();
   }
-  const TimePoint began = clock_.now();
-  using Outcome = Result<requests::Requests::Response>;
-  const Awaited<Outcome> awaited(pause_);
-  requests.run_as_leader(job->request, job->timeout, awaited.taker());
-  const std::optional<Outcome> outcome = awaited.wait_until(TimePoint::max());
-  if (!outcome) return Nanos::zero();
-  const Result<std::uint64_t> rows =
-      outcome->ok() ? changed_rows((*outcome)->result) : outcome->error();
-  if (!rows.ok()) failures_.count(fmt::format("{}: {}", job->name, rows.error().text()));
+  const Job& job = next->job;
+  const Nanos batches_before = store.time_of_batches();
+  using Response = Result<requests::Requests::Response>;
+  const Awaited<Response> first(pause_);
+  requests.run_as_leader(job.request, job.timeout, first.taker());
+  // Without an index, each run that finds no more rows would scan the whole table.
+  const replica::WriteOptions extra{.timeout = job.timeout, .must_be_short = true};
+  std::vector<Awaited<Result<replica::Applied>>> others;
+  for (int i = 1; i < next->runs; i++)
+    store.database().write_request(job.request, extra,
+                                   replica::on_outcome(others.emplace_back(pause_).taker()));
+  const std::optional<Response> response = first.wait_until(TimePoint::max());
+  if (!response) return Nanos::zero();
+  Schedule::Outcome outcome{.has_more = true, .runs = 0};
+  outcome.status = response->ok() ? add_run((*response)->result, outcome) : response->error();
+  for (const auto& other : others) {
+    const std::optional<Result<replica::Applied>> run = other.wait_until(TimePoint::max());
+    if (!run) return Nanos::zero();
+    // The next first run reports an error that lasts.
+    if (run->ok()) (void)add_run((*run)->results.front(), outcome);
+  }
+  outcome.batches_took = store.time_of_batches() - batches_before;
+  if (!outcome.status.ok()) failures_.count(fmt::format("{}: {}", job.name, outcome.status.text()));
   MutexLock lock(mutex_);
-  schedule_.note_run(job->name, clock_.now() - began, rows);
+  if (schedule_.note_runs(job.name, outcome) && clock_.now() >= warn_at_) {
+    warn_at_ = clock_.now() + std::chrono::minutes(10);
+    warn("store", R"(job "{}": {})", job.name, kIsBehind);
+  }
   return Nanos::zero();
 }
 

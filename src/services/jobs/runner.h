@@ -12,7 +12,8 @@
 #include "storage/command/result.h"
 
 namespace rqlite::replica {
-class ClusterMember;
+class Database;
+class Store;
 }  // namespace rqlite::replica
 
 namespace rqlite::requests {
@@ -20,6 +21,10 @@ class Requests;
 }  // namespace rqlite::requests
 
 namespace rqlite::jobs {
+
+// See Schedule::State::is_behind.
+inline constexpr const char* kIsBehind =
+    "it still changes rows when it is due again. Unless it is catching up, remove \"repeat\"";
 
 // Fails with the first error of the run.
 Result<std::uint64_t> changed_rows(const command::RequestResult& run);
@@ -33,8 +38,10 @@ class Runner {
   ~Runner() { stop(); }
 
   void set_jobs(const std::vector<Job>& jobs) EXCLUDES(mutex_);
+  // Logs the new mistakes in their SQL. The thread repeats that, because the schema may change.
+  void check(replica::Database& database) EXCLUDES(mutex_);
   // Both must live until stop().
-  void start(replica::ClusterMember& self, requests::Requests& requests);
+  void start(replica::Store& store, requests::Requests& requests);
   // Does not wait for a run that is under way. That ends like the write of a client that has left.
   void stop();
 
@@ -42,12 +49,14 @@ class Runner {
 
  private:
   // Returns how long to sleep afterwards.
-  Nanos run_next(replica::ClusterMember& self, requests::Requests& requests) EXCLUDES(mutex_);
+  Nanos run_next(replica::Store& store, requests::Requests& requests) EXCLUDES(mutex_);
 
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;
   mutable Mutex mutex_;
   Schedule schedule_ GUARDED_BY(mutex_);
+  TimePoint check_at_ GUARDED_BY(mutex_);
+  TimePoint warn_at_;  // of a job that is behind
   queue::FailureLog failures_{"job run", "/status"};
   Thread thread_;
 };

@@ -7,6 +7,10 @@
 namespace rqlite::jobs {
 namespace {
 
+// For the runs that are proposed together. Other writes wait for them.
+constexpr std::chrono::milliseconds kRunsTakeAtMost{400};
+constexpr int kRunsMax = 256;
+
 // The first time after `now`.
 WallTime next_due(const Job& job, WallTime now) {
   const Nanos late = ((now.time_since_epoch() - job.offset) % job.every + job.every) % job.every;
@@ -33,21 +37,30 @@ void Schedule::set_jobs(const std::vector<Job>& jobs) {
   }
 }
 
-std::optional<Job> Schedule::take_next(bool leads) {
+bool Schedule::note_mistake(const std::string& name, const std::string& mistake) {
+  State* const state = find(states_, name);
+  return state != nullptr && std::exchange(state->mistake, mistake) != mistake;
+}
+
+std::optional<Schedule::State> Schedule::take_next(bool leads, WallTime written_at) {
+  const bool is_new_leader = !std::exchange(leads_, leads) && leads;
   const WallTime time_of_day = clock_.wall_now();
   const TimePoint now = clock_.now();
   State* next = nullptr;
   for (State& each : states_) {
     // Also after the clock was set back.
     const WallTime due = std::exchange(each.next_due, next_due(each.job, time_of_day));
-    if (due <= time_of_day) {
-      each.last_due = each.next_due - each.job.every;
+    const WallTime last_due = each.next_due - each.job.every;
+    if (due <= time_of_day || (is_new_leader && last_due > written_at)) {
+      each.last_due = last_due;
       if (leads && !each.ready_at) {
         each.ready_at = now;
         each.is_repeating = false;
+        each.repeats_until = each.next_due;
       }
     }
     if (!leads) each.ready_at.reset();
+    each.is_behind &= leads;
     if (each.ready_at && *each.ready_at <= now &&
         (next == nullptr || each.ready_at < next->ready_at)) {
       next = &each;
@@ -55,24 +68,34 @@ std::optional<Job> Schedule::take_next(bool leads) {
   }
   if (next == nullptr) return std::nullopt;
   next->ready_at.reset();
-  return next->job;
+  return *next;
 }
 
-void Schedule::note_run(const std::string& name, Nanos took, const Result<std::uint64_t>& rows) {
+bool Schedule::note_runs(const std::string& name, const Outcome& outcome) {
   State* const state = find(states_, name);
-  if (state == nullptr) return;  // the file was reloaded meanwhile
+  if (state == nullptr) return false;  // the file was reloaded meanwhile
   // A run that takes longer than its interval must not follow itself without a pause.
   const WallTime time_of_day = clock_.wall_now();
   state->next_due = next_due(state->job, time_of_day);
-  state->error = rows.status().text();
-  if (!rows.ok()) {
+  state->error = outcome.status.text();
+  state->rows += outcome.rows;
+  if (outcome.status.ok()) {
+    state->last_success = time_of_day;
+    state->last_rows =
+        outcome.rows + (std::exchange(state->is_repeating, true) ? state->last_rows : 0);
+  } else {
     state->failures++;
-    return;
   }
-  state->last_success = time_of_day;
-  state->last_rows = *rows + (std::exchange(state->is_repeating, true) ? state->last_rows : 0);
-  state->rows += *rows;
-  if (state->job.repeats && *rows > 0) state->ready_at = clock_.now() + took;
+  const bool repeats = state->job.repeats && outcome.status.ok() && outcome.has_more;
+  if (repeats)
+    state->ready_at = clock_.now() + outcome.took - std::min(outcome.took, outcome.batches_took);
+  const Nanos share = std::min<Nanos>(2 * outcome.batches_took, kRunsTakeAtMost);
+  const std::int64_t runs = repeats ? outcome.runs * share / std::max(outcome.took, Nanos(1)) : 1;
+  state->runs = static_cast<int>(
+      std::clamp<std::int64_t>(runs, 1, std::min(8 * std::max(outcome.runs, 1), kRunsMax)));
+  const bool was_behind =
+      std::exchange(state->is_behind, repeats && time_of_day >= state->repeats_until);
+  return state->is_behind && !was_behind;
 }
 
 Nanos Schedule::time_to_wait() const {

@@ -11,7 +11,13 @@
 
 namespace rqlite::jobs {
 
-// Decides which job runs next, and remembers how this node's runs have ended. Not thread-safe.
+// Decides which job runs next, and remembers how this node's runs have ended.
+//
+// A repeating job leaves the writer to others for as long as it has used it. But behind busy
+// queues, each small run would wait much longer than it works. So it then proposes several runs
+// together, which get twice the time of the batches before them.
+//
+// Not thread-safe.
 class Schedule {
  public:
   struct State {
@@ -19,6 +25,10 @@ class Schedule {
     WallTime next_due = {};
     std::optional<TimePoint> ready_at = std::nullopt;  // of a run that waits
     bool is_repeating = false;
+    int runs = 1;                 // that are proposed together next time
+    WallTime repeats_until = {};  // when it is due again
+    bool is_behind = false;       // it has repeated beyond that time
+    std::string mistake = {};     // see find_mistake()
     // Since this node has read the job. Only the first also changes while the node does not lead.
     std::optional<WallTime> last_due = std::nullopt;
     std::optional<WallTime> last_success = std::nullopt;
@@ -32,11 +42,22 @@ class Schedule {
 
   // A job keeps its state if its name stays.
   void set_jobs(const std::vector<Job>& jobs);
+  // Returns whether that is news.
+  bool note_mistake(const std::string& name, const std::string& mistake);
   // Of the jobs that should run now, the one that has waited longest. A node that does not lead
-  // skips them.
-  std::optional<Job> take_next(bool leads);
-  // `rows`: how many the run has changed.
-  void note_run(const std::string& name, Nanos took, const Result<std::uint64_t>& rows);
+  // skips them. When it begins to lead, it makes up a run that was due after `written_at`.
+  std::optional<State> take_next(bool leads, WallTime written_at = WallTime::max());
+  // What the runs that were proposed together have done.
+  struct Outcome {
+    Status status = {};
+    std::uint64_t rows = 0;  // that they have changed
+    bool has_more = false;   // each has changed some
+    Nanos took{0};           // their execution
+    Nanos batches_took{0};   // the execution of the queued writes that they have waited for
+    int runs = 1;            // that have succeeded
+  };
+  // Returns whether the job has just fallen behind.
+  bool note_runs(const std::string& name, const Outcome& outcome);
   // How long take_next() will have nothing, unless the time of day jumps. At most a second.
   [[nodiscard]] Nanos time_to_wait() const;
 
@@ -45,6 +66,7 @@ class Schedule {
  private:
   const Clock& clock_;
   std::vector<State> states_;
+  bool leads_ = false;
 };
 
 }  // namespace rqlite::jobs

@@ -99,6 +99,7 @@ def healthy():
             f'rqlite_maintenance_failures_total{{{of},task="vacuum"}}': "0" + STEADY,
             f'rqlite_job_last_due_timestamp_seconds{{{of},name="expire"}}': "0+60" + STEADY,
             f'rqlite_job_last_success_timestamp_seconds{{{of},name="expire"}}': f"0+{60 * leads}{STEADY}",
+            f'rqlite_job_behind{{{of},name="expire"}}': "0" + STEADY,
             f"rqlite_node_tls_certificate_expiry_timestamp_seconds{{{of}}}": "8000000" + STEADY,
         }
         for other in {"n1", "n2", "n3"} - {node}:
@@ -169,6 +170,7 @@ def silent(*nodes):
     (changed(rqlite_backup_unusable="1" + STEADY), {"RqliteBackupUnusable": 1}),
     (changed(rqlite_maintenance_failures_total__n2="0+1" + STEADY), {"RqliteMaintenanceFails": 1}),
     (changed(rqlite_job_last_success_timestamp_seconds="0+60x400" + GONE), {"RqliteJobOverdue": 1}),
+    (changed(rqlite_job_behind="1" + STEADY), {"RqliteJobOverdue": 1}),
     (changed(rqlite_node_tls_certificate_expiry_timestamp_seconds__n2="900000" + STEADY),
      {"RqliteCertificateExpires": 1}),
 ], ids=lambda value: "-".join(value) or "none" if all(key.startswith("Rqlite") for key in value) else "")

@@ -1,12 +1,13 @@
 """Scheduled SQL, with the recipes of docs/guides/jobs.md as they stand there.
 
-JOBS_SECONDS=600 runs the test of a small disk for that long. RQLITE_AT_SCALE=1 deletes a million rows."""
+JOBS_SECONDS=600 runs the tests of a database that stops growing for that long. RQLITE_AT_SCALE=1 deletes a million rows."""
 
 import json
 import os
 import re
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -18,6 +19,13 @@ SCHEMA = "".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines()
 EXPIRE, ROLLUP = ({**json.loads(text)[0], "every": "1s"}
                   for text in re.findall(r"```json\n(.*?)```", GUIDE, re.S))
 [AFTER_ROLLUP] = re.findall(r"`(AND [^`]+)`", GUIDE)
+AGENTS_GUIDE = (ROOT / "docs/guides/agents.md").read_text()
+# A row as each agent sends it, by its time and number.
+AGENT_ROWS = {
+    "Telegraf": lambda at, n: {"name": "cpu", "timestamp": at * 1000, "tags": {"host": n}, "fields": {"idle": 1}},
+    "syslog-ng": lambda at, n: {"id": f"a@{n:016x}", "host": "web", "message": "line",
+                                "time": time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(at))}}
+SECONDS = int(os.environ.get("JOBS_SECONDS", 20))
 OLD_ROWS = "INSERT INTO readings(at, value) SELECT value, 1 FROM generate_series(1, {})"
 
 
@@ -53,6 +61,92 @@ def test_recipes_expire_and_sum_rows(start_node, jobs):
     eventually(lambda: 'rqlite_job_rows_total{name="expire"} 11000' in metrics(node))
     status = node.client.status("jobs.expire")
     assert status["last_success"] and not status["error"]
+
+
+@pytest.mark.parametrize("heading", AGENT_ROWS)
+def test_table_and_job_of_an_agent_stop_growing(start_node, jobs, heading):
+    section = AGENTS_GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    table, output, job = re.findall(r"```\w+\n(.*?)```", section, re.S)
+    [path], [job] = re.findall(r"/db/rows/\w+", output), json.loads(job)
+    node = start_node(*jobs({**job, "every": "1s"}))
+    node.client.must(table)
+    assert "SCAN" not in str(node.client.rows("EXPLAIN QUERY PLAN " + job["sql"]))
+    now, pages = int(time.time()), []
+
+    def send(rows):
+        reply = node.client.send("POST", path + "?wait", json.dumps(rows))
+        assert reply.status == 200 and "error" not in reply.text, reply.text
+
+    send([AGENT_ROWS[heading](now, 0)] * 2)  # a repetition
+    for round in range(3):
+        send([AGENT_ROWS[heading](now - 31 * 86400, round * 3000 + n) for n in range(3000)])
+        eventually(lambda: node.client.value("SELECT count(*) FROM " + path.split("/")[-1]) == 1)
+        pages.append(node.client.value("PRAGMA page_count"))
+    assert pages[2] <= pages[0] * 1.1
+    assert not node.client.status(f"jobs.{job['name']}.warning")
+
+
+@pytest.mark.parametrize("sql, warning", [
+    ("DELETE FORM t", "syntax error"),
+    (["DELETE FROM t", "VACUUM"], "cannot have BEGIN or VACUUM"),
+    ('DELETE FROM t WHERE "deletedAt" IS NOT NULL', "no such column: deletedAt"),
+    (['DELETE FROM "t" WHERE "deleted_at" < 0', "DELETE FROM later", "PRAGMA optimize"], "")])
+def test_mistake_is_reported_before_the_job_is_due(start_node, jobs, sql, warning):
+    node = start_node(*jobs())
+    node.client.must("CREATE TABLE t(deleted_at)")
+    job = {"name": "purge", "every": "24h", "offset": f"{int(time.time() + 3600) % 86400}s", "sql": sql}
+    jobs(job)
+    node.stop()
+    node.start()
+    shown = node.client.status("jobs.purge.warning")
+    assert warning in shown and bool(shown) == bool(warning) == ('job "purge"' in node.log())
+
+
+def test_job_that_never_rests_is_reported(start_node, jobs):
+    node = start_node(*jobs({"name": "endless", "every": "1s", "repeat": True, "sql": "UPDATE t SET a = 1"}))
+    node.client.must("CREATE TABLE t AS SELECT 1 AS a")
+    node.await_log('job "endless": it still changes rows')
+    assert 'rqlite_job_behind{name="endless"} 1' in metrics(node)
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_missed_run_is_made_up_once(start_node, jobs, end):
+    node = start_node(*jobs())
+    node.client.must("CREATE TABLE t(a)")
+    getattr(node, end)()
+    due = int(time.time()) + 1
+    jobs({"name": "nightly", "every": "24h", "offset": f"{due % 86400}s", "sql": "INSERT INTO t VALUES(1)"},
+         {"name": "later", "every": "1s", "sql": "SELECT 1"})
+    eventually(lambda: time.time() > due)
+    for _ in range(2):
+        node.start()
+        eventually(lambda: node.client.status("jobs.later.last_success"))
+        assert node.client.value("SELECT count(*) FROM t") == 1
+        getattr(node, end)()
+
+
+@pytest.mark.slow
+def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
+    age = max(SECONDS // 10, 3)
+    node = start_node(*jobs({**EXPIRE, "sql": EXPIRE["sql"].replace("30 days", f"{age} seconds")}))
+    node.client.must(*SCHEMA)
+    end = time.time() + SECONDS
+
+    def send(client):
+        while time.time() < end:
+            rows = '{"at": %d, "value": 1}\n' % time.time() * 1000
+            assert client.send("POST", "/db/rows/readings", rows).status == 200
+
+    with ThreadPoolExecutor(2) as pool:
+        senders = [pool.submit(send, node.new_client()) for _ in range(2)]
+        time.sleep(2 * age)
+        while time.time() < end:
+            assert node.client.value("SELECT unixepoch() - min(at) FROM readings") < age + 5
+            assert node.client.queue_report()["depth"] < 1000
+            time.sleep(1)
+        for sender in senders:
+            sender.result()
+    print("rows:", node.client.value("SELECT max(seq) FROM readings"), "pages:", node.client.value("PRAGMA page_count"))
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
@@ -119,7 +213,7 @@ def test_client_writes_while_a_million_rows_expire(start_node, jobs):
     node.signal(signal.SIGHUP)
     eventually(lambda: node.client.status("jobs.expire.rows"))
     waits = []
-    while node.client.value("SELECT max(id) FROM readings"):
+    while node.client.value("SELECT max(seq) FROM readings"):
         began = time.monotonic()
         node.client.must("INSERT INTO t VALUES(1)")
         waits.append(time.monotonic() - began)
@@ -140,7 +234,7 @@ def three_disks(home):
 
 
 def test_database_stops_growing_across_leader_changes(three_disks, make_member, jobs):
-    seconds = int(os.environ.get("JOBS_SECONDS", "20"))
+    seconds = SECONDS
     age = seconds // 10
     flags = jobs(expiry_after_rollup(f"-{age} seconds"), ROLLUP)
     first = None

@@ -27,6 +27,12 @@ TEST(JobTest, ReadsAllKeys) {
   EXPECT_EQ(command::statements_in(b.request), 2U);
 }
 
+TEST(JobTest, VacuumIntoNeedsItsFolder) {
+  const char* const file = R"([{"name": "a", "every": "1h", "sql": "VACUUM INTO '/copies/a.db'"}])";
+  EXPECT_EQ(parse_jobs(file, "/copies").status().text(), "");
+  EXPECT_THAT(parse_jobs(file, "/other").status().text(), HasSubstr("-vacuum-into-dir"));
+}
+
 TEST(JobTest, ErrorNamesTheJobAndTheKey) {
   for (const auto& [members, key] : std::initializer_list<std::pair<std::string, std::string>>{
            {R"("sql": "SELECT 1")", "every"},

@@ -18,13 +18,17 @@ class ScheduleTest : public ::testing::Test {
   // Waits, and returns the name of the job that runs then.
   std::string run_after(Nanos wait, const Result<std::uint64_t>& rows = 0U, Nanos takes = 0s) {
     clock_.advance(wait);
-    const std::optional<Job> job = schedule_.take_next(leads_);
-    if (!job) return "";
+    const std::optional<Schedule::State> next = schedule_.take_next(leads_, written_at_);
+    if (!next) return "";
     clock_.advance(takes);
-    schedule_.note_run(job->name, takes, rows);
-    return job->name;
+    const std::uint64_t changed = rows.ok() ? *rows : 0;
+    schedule_.note_runs(next->job.name,
+                        {rows.status(), changed, changed > 0, takes, batches_take_, next->runs});
+    return next->job.name;
   }
 
+  WallTime written_at_ = WallTime::max();
+  Nanos batches_take_{0};
   FakeClock clock_;
   Schedule schedule_{clock_};
   bool leads_ = true;
@@ -60,6 +64,40 @@ TEST_F(ScheduleTest, RepetitionPausesAndLetsOthersRun) {
   EXPECT_EQ(schedule_.states()[0].last_rows, 7U);
   EXPECT_EQ(run_after(6s, 1U), "a");
   EXPECT_EQ(schedule_.states()[0].last_rows, 1U);
+}
+
+TEST_F(ScheduleTest, RepetitionGetsTwiceTheTimeOfTheBatchesThatItWaitsFor) {
+  schedule_.set_jobs({{.name = "a", .every = 1min, .repeats = true}});
+  const Schedule::State& state = schedule_.states()[0];
+  batches_take_ = 100ms;
+  EXPECT_EQ(run_after(1min, 1U, 2ms), "a");
+  for (int i = 0; i < 4; i++) EXPECT_EQ(run_after(i < 2 ? 0ms : 100ms, 1U, state.runs * 2ms), "a");
+  EXPECT_EQ(state.runs, 100);
+  batches_take_ = 0s;
+  EXPECT_EQ(run_after(100ms, 1U, 200ms), "a");
+  EXPECT_EQ(state.runs, 1);
+}
+
+TEST_F(ScheduleTest, JobIsBehindWhileItRepeatsBeyondItsInterval) {
+  schedule_.set_jobs({{.name = "a", .every = 10s, .repeats = true}});
+  const Schedule::State& state = schedule_.states()[0];
+  EXPECT_EQ(run_after(10s, 1U), "a");
+  EXPECT_EQ(run_after(9s, 1U), "a");
+  EXPECT_FALSE(state.is_behind);
+  EXPECT_EQ(run_after(1s, 1U), "a");
+  EXPECT_TRUE(state.is_behind);
+  EXPECT_EQ(run_after(0s), "a");
+  EXPECT_FALSE(state.is_behind);
+}
+
+TEST_F(ScheduleTest, NewLeaderMakesUpOnlyRunsThatWereDueAfterTheLastWrite) {
+  clock_.advance(4h);
+  schedule_.set_jobs({{.name = "ran", .every = 24h, .offset = 2h},
+                      {.name = "missed", .every = 24h, .offset = 3h}});
+  written_at_ = WallTime(2400h + 2h);
+  EXPECT_EQ(run_after(0s), "missed");
+  EXPECT_EQ(run_after(1s), "");
+  EXPECT_EQ(schedule_.states()[1].last_due, WallTime(2400h + 3h));
 }
 
 TEST_F(ScheduleTest, FailedOrSlowJobWaitsUntilItIsNextDue) {

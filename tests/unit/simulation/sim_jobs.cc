@@ -68,14 +68,16 @@ void SimJobs::work() {
 }
 
 void SimJobs::run_next(SimNode& node, const std::shared_ptr<Runner>& runner) {
-  const std::optional<jobs::Job> job =
+  const std::optional<jobs::Schedule::State> next =
       runner->schedule.take_next(node.leads() && node.database().view().has_data().ok());
-  if (!job) return;
+  if (!next) return;
+  const jobs::Job* const job = &next->job;
   runner->run_began = world_.clock.now();
   auto end = [&world = world_, runner, name = job->name](const Result<replica::Applied>& run) {
     const Result<std::uint64_t> rows = rows_of_run(run);
     (rows.ok() ? world.figures.job_runs : world.figures.failed_job_runs)++;
-    runner->schedule.note_run(name, world.clock.now() - *runner->run_began, rows);
+    runner->schedule.note_runs(name, {rows.status(), rows.ok() ? *rows : 0, rows.ok() && *rows > 0,
+                                      world.clock.now() - *runner->run_began});
     runner->run_began.reset();
   };
   node.proposer().write(

@@ -154,7 +154,7 @@ function showJobs() {
   const rows = Object.entries(jobs).map(([name, job]) => [
     name, `in ${between(node.current_time, job.next_due)}`,
     job.last_success ? `${between(job.last_success, node.current_time)} ago` : "none on this node",
-    job.rows, element("span", {class: "error"}, job.error)]);
+    job.rows, element("span", {class: "error"}, job.error || job.warning || "")]);
   const title = store?.raft?.state === "Leader" ? "Jobs" : "Jobs (only the leader runs them)";
   renew(byId("jobs"), ...(rows.length ? [element("h2", {}, title),
     table(["Job", "Next run", "Last success", "Rows", "Error"], rows, "Jobs")] : []));
