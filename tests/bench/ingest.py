@@ -1,11 +1,13 @@
 """Queued inserts with a random key and two more indexes, 200 bytes a row, into a large table. PostgreSQL
-gets the same with synchronous_commit=off.
+gets the same with synchronous_commit=off. The loads are single rows, the same beside a plain write
+twice a second, and a hundred rows a request.
 
 Usage: ingest.py RQLITED [--against RQLITED] [--rows 2000000] [--seconds 15] [--rounds 1] [--nodes 1]
 With --against, which takes an absolute path, the two servers alternate."""
 import argparse
 import os
 import re
+import statistics
 import threading
 import time
 
@@ -18,16 +20,21 @@ OURS = """wrk.method = "POST"
 local n, body, random = os.time(), string.rep("x", 150), math.random
 math.randomseed(n)
 function request()
-  n = n + 1
-  local id = string.format("%08x%08x%08x%08x", random(2^31), random(2^31), random(2^31), random(2^31))
-  return wrk.format(nil, "/db/execute?queue", nil,
-    string.format('[["INSERT INTO t VALUES(?,?,?,?)","%s",%d,%d,"%s"]]', id, random(10000), n, body))
+  local rows = {}
+  for i = 1, ROWS do
+    n = n + 1
+    local id = string.format("%08x%08x%08x%08x", random(2^31), random(2^31), random(2^31), random(2^31))
+    rows[i] = string.format('["INSERT INTO t VALUES(?,?,?,?)","%s",%d,%d,"%s"]', id, random(10000), n, body)
+  end
+  return wrk.format(nil, "/db/execute?queue", nil, "[" .. table.concat(rows, ",") .. "]")
 end
 """
 THEIRS = """\\set device random(1, 10000)
 INSERT INTO t VALUES(md5(random()::text), :device, extract(epoch FROM now()) * 1000, repeat('x', 150));
 """
 CONNECTIONS = 64
+# Their rows in a request, and their connections.
+LOADS = {"single": (1, CONNECTIONS), "beside-plain": (1, CONNECTIONS), "hundred": (100, 8)}
 
 
 def written_bytes(node):
@@ -38,11 +45,35 @@ def written_bytes(node):
 def seconds_to_restart(node):
     """Kills the node under load."""
     threading.Timer(4.5, node.kill).start()
-    wrk(node.port, OURS, CONNECTIONS, 5)
+    wrk(node.port, OURS.replace("ROWS", "1"), CONNECTIONS, 5)
     node.process.wait()  # a process in a sync keeps its files locked
     began = time.time()
     node.start()
     return time.time() - began
+
+
+def measure_load(node, name, seconds):
+    rows, connections = LOADS[name]
+    waits, is_over = [], threading.Event()
+
+    def write_plainly():
+        while name == "beside-plain" and not is_over.wait(0.5):
+            began = time.time()
+            node.execute(["INSERT INTO side VALUES(1)"])
+            waits.append(time.time() - began)
+
+    node.snapshot()
+    os.sync()
+    before = written_bytes(node)
+    writer = threading.Thread(target=write_plainly)
+    writer.start()
+    result = run(node, OURS.replace("ROWS", str(rows)), connections, rows, seconds, drain=True)
+    is_over.set()
+    writer.join()
+    for_each_row = (written_bytes(node) - before) / (result["total"] * rows)
+    plain = f"; plain: median {statistics.median(waits):.2f} s, longest {max(waits):.2f} s" if waits else ""
+    print(f"  {name}: {result['rate']:.0f} rows/s, p99 {result['99']}, {for_each_row:.0f} bytes a row, "
+          f"{node.memory_mb()} MB{plain}", flush=True)
 
 
 def measure_ours(binary, args):
@@ -50,20 +81,13 @@ def measure_ours(binary, args):
         node, *_ = [cluster.add() for _ in range(args.nodes)]
         for sql in (TABLE, f"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT {args.rows}) "
                     "INSERT INTO t SELECT lower(hex(randomblob(16))) AS id, i % 10000, i, "
-                    "printf('%150s', '') FROM n ORDER BY id", *INDEXES):
+                    "printf('%150s', '') FROM n ORDER BY id", *INDEXES, "CREATE TABLE side(x)"):
             node.execute([sql])
         assert node.count() == args.rows
-        node.snapshot()
-        os.sync()
-        before = written_bytes(node)
-        memory = []
-        for share in 0.25, 0.5, 0.99:
-            threading.Timer(share * args.seconds, lambda: memory.append(str(node.memory_mb()))).start()
-        result = run(node, OURS, CONNECTIONS, 1, args.seconds, drain=True)
-        for_each_row = (written_bytes(node) - before) / result["total"]
-        print(f"{binary}: {result['rate']:.0f}/s, p99 {result['99']}, {for_each_row:.0f} bytes a row; "
-              f"{', '.join(memory)} MB after a quarter, half and all of the time; "
-              f"ready {seconds_to_restart(node):.1f} s after a kill", flush=True)
+        print(binary)
+        for name in LOADS:
+            measure_load(node, name, args.seconds)
+        print(f"  ready {seconds_to_restart(node):.1f} s after a kill", flush=True)
 
 
 def measure_postgres(args):
