@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "api/http/console.h"
-#include "common/base/text.h"
 
 namespace rqlite::http {
 namespace {

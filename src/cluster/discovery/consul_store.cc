@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/discovery/config.h"
 #include "common/base/base64.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"

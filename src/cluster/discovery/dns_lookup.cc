@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cluster/discovery/address_lookup.h"
-#include "cluster/discovery/config.h"
 #include "common/base/check.h"
 #include "common/net/host_port.h"
 

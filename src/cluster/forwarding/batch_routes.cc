@@ -2,7 +2,6 @@
 
 #include <functional>
 #include <utility>
-#include <vector>
 
 #include "storage/command/request.h"
 #include "storage/replica/store.h"

@@ -1,7 +1,6 @@
 #include "cluster/membership/leaver.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "cluster/membership/members_service.h"

@@ -4,10 +4,8 @@
 #include <simdjson.h>
 
 #include <algorithm>
-#include <cstdint>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "common/base/log.h"
 #include "common/json/json.h"

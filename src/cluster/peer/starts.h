@@ -11,7 +11,6 @@
 
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
-#include "common/base/result.h"
 #include "common/base/status.h"
 #include "storage/raft/types.h"
 

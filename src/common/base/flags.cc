@@ -1,6 +1,5 @@
 #include "common/base/flags.h"
 
-#include <algorithm>
 #include <charconv>
 #include <limits>
 #include <optional>

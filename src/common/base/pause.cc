@@ -1,7 +1,5 @@
 #include "common/base/pause.h"
 
-#include <utility>
-
 namespace rqlite {
 
 bool Pause::sleep(Nanos time) {

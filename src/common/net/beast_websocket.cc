@@ -9,7 +9,6 @@
 #include <string>
 #include <utility>
 
-#include "common/base/text.h"
 #include "common/net/server.h"
 #include "common/net/socket.h"
 

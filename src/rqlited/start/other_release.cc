@@ -17,7 +17,6 @@
 #include <system_error>
 #include <vector>
 
-#include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "storage/command/level.h"
 #include "storage/sqlite/maintenance.h"

@@ -2,9 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <memory>
-
 #include "common/base/advice.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"

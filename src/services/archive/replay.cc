@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <memory>
-#include <utility>
 
 #include "common/base/file_system.h"
 #include "services/archive/chain.h"

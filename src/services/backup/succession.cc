@@ -4,7 +4,6 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "common/base/text.h"
 #include "services/backup/object_names.h"

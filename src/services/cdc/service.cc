@@ -1,11 +1,9 @@
 #include "services/cdc/service.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
 #include "services/cdc/receiver.h"
-#include "services/cdc/table_filter.h"
 
 namespace rqlite::cdc {
 namespace {

@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
-#include <vector>
 
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
-#include "common/json/config.h"
 #include "services/archive/replay.h"
-#include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
 #include "storage/replica/store.h"

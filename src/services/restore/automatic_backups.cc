@@ -5,13 +5,10 @@
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
-#include "common/base/file_system.h"
 #include "common/base/log.h"
-#include "common/json/config.h"
 #include "services/backup/succession.h"
 #include "services/restore/store_copy.h"
 #include "storage/replica/store.h"
-#include "storage/snapshot/frozen_main.h"
 
 namespace rqlite::restore {
 namespace {

@@ -8,7 +8,6 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
-#include "common/json/config.h"
 #include "services/archive/replay.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"

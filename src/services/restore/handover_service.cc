@@ -3,10 +3,8 @@
 #include <chrono>
 #include <utility>
 
-#include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/result.h"
-#include "common/json/config.h"
 #include "services/backup/succession.h"
 #include "storage/replica/store.h"
 

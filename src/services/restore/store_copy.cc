@@ -3,7 +3,6 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
-#include <utility>
 
 #include "common/base/file_system.h"
 #include "common/base/pause.h"

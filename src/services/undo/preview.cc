@@ -6,7 +6,6 @@
 #include <cmath>
 
 #include "common/base/base64.h"
-#include "common/base/text.h"
 #include "services/undo/commit/transaction.h"
 #include "services/undo/plan/full_text.h"
 #include "services/undo/plan/trigger_text.h"

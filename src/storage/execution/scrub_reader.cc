@@ -3,10 +3,8 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <map>
-#include <memory>
 #include <new>
 #include <optional>
 #include <string_view>

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/check.h"
 #include "common/base/result.h"
 #include "storage/raft/message.h"
 #include "storage/raft/rollback.h"

@@ -9,7 +9,6 @@
 #include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "storage/snapshot/frozen_main.h"
-#include "storage/snapshot/recovery.h"
 #include "storage/snapshot/wal_drain.h"
 #include "storage/snapshot/wal_format.h"
 #include "storage/sqlite/files/wal_lock.h"

@@ -2,8 +2,6 @@
 
 #include <simdjson.h>
 
-#include <utility>
-
 #include "common/base/json_text.h"
 #include "common/net/message_text.h"
 

@@ -5,7 +5,6 @@
 #include <clocale>
 #include <cwctype>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "common/base/text_encoding.h"

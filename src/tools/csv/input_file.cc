@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <optional>
 #include <string_view>
-#include <utility>
 
 #include "common/base/gzip.h"
 

@@ -1,7 +1,6 @@
 // Commands that write what a node has to a file.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <memory>
 #include <utility>

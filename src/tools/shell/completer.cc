@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <span>
-#include <utility>
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"

@@ -1,7 +1,6 @@
 #include "tools/shell/console.h"
 
 #include <cerrno>
-#include <utility>
 
 #include "common/base/text.h"
 #include "tools/output/paged_sink.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"

@@ -1,6 +1,5 @@
 #include "api/http/admin/load.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 

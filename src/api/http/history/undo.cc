@@ -8,7 +8,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "api/http/history/history_job.h"
 #include "api/http/request_options.h"

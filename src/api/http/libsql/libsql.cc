@@ -14,7 +14,6 @@
 #include "api/http/made_headers.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/router.h"
-#include "common/base/text.h"
 #include "common/net/watch_client.h"
 #include "storage/command/level.h"
 #include "storage/replica/members/cluster_member.h"

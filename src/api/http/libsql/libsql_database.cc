@@ -7,7 +7,6 @@
 #include "api/http/routing/router.h"
 #include "cluster/port/cluster.h"
 #include "common/base/memory_limit.h"
-#include "common/base/text.h"
 #include "services/requests/requests.h"
 #include "services/transactions/transactions.h"
 #include "storage/command/level.h"

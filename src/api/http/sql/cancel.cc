@@ -1,7 +1,6 @@
 #include "api/http/sql/cancel.h"
 
 #include <memory>
-#include <string>
 #include <string_view>
 #include <utility>
 

@@ -12,7 +12,6 @@
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
 #include "common/base/check.h"
-#include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "common/net/connection_reply.h"
 #include "common/net/watch_client.h"

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
-#include <algorithm>
-
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 #include "common/sql/shape.h"

@@ -6,7 +6,6 @@
 #include <array>
 #include <cmath>
 #include <cstdlib>
-#include <utility>
 
 #include "common/base/text_encoding.h"
 #include "common/sql/many_digits.h"
