@@ -6,7 +6,6 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 
-#include <algorithm>
 #include <climits>
 #include <optional>
 
@@ -67,9 +66,7 @@ Result<std::vector<PublicKey>> PublicKey::parse_all(std::string_view text) {
   std::vector<PublicKey> keys;
   std::string block;  // the lines of a PEM block that has not ended yet
   for (std::size_t number = 1; !text.empty(); number++) {
-    const std::size_t end = std::min(text.find('\n'), text.size() - 1) + 1;
-    const std::string_view line = trimmed(text.substr(0, end), " \t\r\n");
-    text.remove_prefix(end);
+    const std::string_view line = trimmed(take_until(text, '\n'), " \t\r\n");
     if (line.empty() || line.starts_with('#')) continue;
     if (line.ends_with("PRIVATE KEY-----")) {
       return invalid(fmt::format("line {}: a private key; the node needs the public one", number));

@@ -1,6 +1,5 @@
 #include "api/http/api.h"
 
-#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -132,10 +131,8 @@ void Api::Route::run(LocalNode& node, const std::string& user, net::Request&& re
 
 bool Api::Route::allows(std::string_view method) const {
   if (methods.empty()) return true;
-  for (std::size_t at = 0; at < methods.size();) {
-    const std::size_t end = std::min(methods.find(' ', at), methods.size());
-    if (methods.substr(at, end - at) == method) return true;
-    at = end + 1;
+  for (std::string_view rest = methods; !rest.empty();) {
+    if (take_until(rest, ' ') == method) return true;
   }
   return false;
 }

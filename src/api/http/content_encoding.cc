@@ -23,13 +23,11 @@ std::vector<std::string> compressions_in(const net::Headers& headers) {
       "br",   "bzip2",  "compress",      "deflate", "gzip", "lz4",
       "lzma", "snappy", "snappy-framed", "xz",      "zlib", "zstd"};
   std::vector<std::string> found;
-  for (const std::string_view list : headers.values("Content-Encoding")) {
-    for (std::size_t at = 0; at < list.size();) {
-      const std::size_t end = std::min(list.find(',', at), list.size());
-      std::string name = to_lower(trimmed(list.substr(at, end - at)));
+  for (std::string_view list : headers.values("Content-Encoding")) {
+    while (!list.empty()) {
+      std::string name = to_lower(trimmed(take_until(list, ',')));
       if (name.starts_with("x-")) name.erase(0, 2);
       if (std::ranges::count(kCompressions, name) > 0) found.push_back(std::move(name));
-      at = end + 1;
     }
   }
   return found;

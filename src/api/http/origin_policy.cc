@@ -1,7 +1,6 @@
 #include "api/http/origin_policy.h"
 
 #include <algorithm>
-#include <functional>
 #include <string_view>
 #include <vector>
 
@@ -58,16 +57,6 @@ bool is_origin(std::string_view text) {
          text.find_first_of("/?#@", end + 3) == std::string_view::npos;
 }
 
-std::vector<std::string> parts_of_list(std::string_view list) {
-  std::vector<std::string> parts;
-  for (std::size_t at = 0; at <= list.size();) {
-    const std::size_t end = std::min(list.find(',', at), list.size());
-    parts.emplace_back(trimmed(list.substr(at, end - at)));
-    at = end + 1;
-  }
-  return parts;
-}
-
 // A host with or without its port, which is 80 then. The name is empty if `authority` is invalid.
 net::HostPort host_in(std::string_view authority) {
   const std::string text = to_lower(authority);
@@ -112,18 +101,20 @@ std::string refusal_of_page(const Values& origins, const net::Request& request) 
 std::vector<std::string> origins_in(std::string_view allowed) {
   if (allowed.empty()) return {};
   if (!is_origin_list(allowed)) return {std::string(allowed)};
-  std::vector<std::string> origins = parts_of_list(allowed);
-  std::erase_if(origins, std::not_fn(is_origin));
+  std::vector<std::string> origins;
+  for (const std::string_view part : split_trimmed(allowed, ',')) {
+    if (is_origin(part)) origins.emplace_back(part);
+  }
   return origins;
 }
 
 Status check_origins(std::string_view allowed) {
   if (!is_origin_list(allowed)) return {};
-  const std::vector<std::string> parts = parts_of_list(allowed);
+  const std::vector<std::string_view> parts = split_trimmed(allowed, ',');
   const auto wrong = std::ranges::find_if_not(parts, is_origin);
   if (wrong == parts.end()) return {};
   return invalid(
-      "\"" + *wrong +
+      "\"" + std::string(*wrong) +
       "\" is not an origin such as https://app.example.com, without a path or a wildcard");
 }
 

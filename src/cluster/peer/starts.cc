@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
 
 #include "common/base/advice.h"
+#include "common/base/text.h"
 
 namespace rqlite::peer {
 namespace {
@@ -19,12 +19,6 @@ bool take(std::string_view& text, Number& number, char end) {
   if (error != std::errc() || stop == last || *stop != end) return false;
   text.remove_prefix(static_cast<std::size_t>(stop - text.data()) + 1);
   return true;
-}
-
-std::string_view take_line(BytesView& text) {
-  const std::string_view line = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(text.size(), line.size() + 1));
-  return line;
 }
 
 }  // namespace
@@ -166,8 +160,8 @@ Bytes Starts::encode() const {
 
 void Starts::decode(BytesView text) {
   if (text.empty()) return;
-  cluster_id_ = take_line(text);
-  own_ = start_history_of(take_line(text)).value_or(StartHistory());
+  cluster_id_ = take_until(text, '\n');
+  own_ = start_history_of(take_until(text, '\n')).value_or(StartHistory());
   while (!text.empty()) {
     const std::size_t end = text.find('\n');
     if (end == BytesView::npos) return;

@@ -9,6 +9,7 @@
 #include "common/age/primitives.h"
 #include "common/age/signature.h"
 #include "common/base/base64.h"
+#include "common/base/text.h"
 
 namespace rqlite::age {
 namespace {
@@ -47,13 +48,6 @@ Bytes wrapping_key(BytesView shared_secret, BytesView share, const Recipient& re
 
 Bytes header_mac(BytesView text, BytesView file_key) {
   return hmac_sha256(hkdf_sha256(file_key, "", "header"), text);
-}
-
-// Removes the first part of `text` and the separator after it, and returns the part.
-std::string_view take_until(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(part.size() + 1, text.size()));
-  return part;
 }
 
 // Parses the stanza at the start of `text`, and removes it.

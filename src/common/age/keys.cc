@@ -18,17 +18,6 @@ constexpr std::string_view kIdentityPrefix = "age-secret-key-";
 constexpr const char* kMistyped = "it is mistyped or incomplete: its checksum does not match";
 constexpr const char* kOtherKind = "only X25519 keys are supported, not those of SSH or of plugins";
 
-// The parts of `text` between separators, without surrounding whitespace.
-std::vector<std::string_view> split_trimmed(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  for (std::size_t at = 0; at <= text.size();) {
-    const std::size_t end = std::min(text.find(separator, at), text.size());
-    parts.push_back(trimmed(text.substr(at, end - at)));
-    at = end + 1;
-  }
-  return parts;
-}
-
 Result<Recipient> parse_recipient(std::string_view text) {
   if (contains_identity(text)) {
     return invalid(

@@ -1,6 +1,6 @@
 #include "common/base/fold.h"
 
-#include <algorithm>
+#include "common/base/text.h"
 
 namespace rqlite {
 
@@ -8,8 +8,7 @@ std::string fold_indented_lines(std::string_view text, std::size_t columns) {
   constexpr std::size_t kTabColumns = 8;
   std::string folded;
   while (!text.empty()) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    std::string_view line = take_until(text, '\n');
     const std::string_view indent = line.substr(0, line.find_first_not_of(" \t"));
     line.remove_prefix(indent.size());
     std::size_t used = 0;

@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "common/base/duration.h"
+#include "common/base/text.h"
 
 namespace rqlite::net {
 namespace {
@@ -54,9 +55,7 @@ Result<Parameters> Parameters::parse(std::string_view query) {
   }
   if (!query.empty()) parameters.values_.reserve(kUsualParameters);
   while (!query.empty()) {
-    const std::size_t end = query.find('&');
-    const std::string_view pair = query.substr(0, end);
-    query.remove_prefix(end == std::string_view::npos ? query.size() : end + 1);
+    const std::string_view pair = take_until(query, '&');
     if (pair.empty()) continue;
     const std::size_t equals = pair.find('=');
     Result<std::string> name = percent_decode(pair.substr(0, equals), true);

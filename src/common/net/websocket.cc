@@ -30,11 +30,7 @@ std::string accept_value_for(std::string_view key) {
 std::vector<std::string_view> offered_subprotocols(const Headers& headers) {
   std::vector<std::string_view> offered;
   for (std::string_view list : headers.values("Sec-WebSocket-Protocol")) {
-    while (!list.empty()) {
-      const std::size_t comma = std::min(list.find(','), list.size());
-      offered.push_back(trimmed(list.substr(0, comma)));
-      list.remove_prefix(std::min(comma + 1, list.size()));
-    }
+    while (!list.empty()) offered.push_back(trimmed(take_until(list, ',')));
   }
   return offered;
 }

@@ -20,13 +20,6 @@ std::string name_of(const Bucket& bucket, const Link& link) {
                      link.predecessor, link.last, link.unchanged_until);
 }
 
-// Removes the next field and its separator from `text`.
-std::string take_link_field(std::string_view& text) {
-  const std::string_view field = text.substr(0, text.find('_'));
-  text.remove_prefix(std::min(field.size() + 1, text.size()));
-  return std::string(field);
-}
-
 // When the cluster of `base`, its newest one, last had a change after the entry `after`; 0: never.
 Result<std::int64_t> last_change_after(const Bucket& bucket, const Object& base,
                                        std::uint64_t after) {
@@ -64,9 +57,10 @@ Result<std::vector<Link>> read_links(const Bucket& bucket) {
   std::vector<Link> links;
   for (const std::string& name : *names) {
     std::string_view rest = std::string_view(name).substr(prefix.size());
-    const auto number = [&rest] { return to_number(take_link_field(rest)).value_or(0); };
-    Link link{static_cast<std::uint32_t>(number()), take_link_field(rest), take_link_field(rest),
-              number(), static_cast<std::int64_t>(number())};
+    const auto field = [&rest] { return std::string(take_until(rest, '_')); };
+    const auto number = [&field] { return to_number(field()).value_or(0); };
+    Link link{static_cast<std::uint32_t>(number()), field(), field(), number(),
+              static_cast<std::int64_t>(number())};
     if (name_of(bucket, link) == name) links.push_back(std::move(link));
   }
   return links;

@@ -1,6 +1,5 @@
 #include "services/backup/aws_settings.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/text.h"
@@ -14,10 +13,8 @@ std::map<std::string, std::string> read_aws_section(BytesView text, std::string_
   std::string group;  // such as "s3."
   std::size_t group_indent = 0;
   while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
     const std::size_t indent = text.find_first_not_of(" \t");
-    const std::string_view line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
+    const std::string_view line = trimmed(take_until(text, '\n'));
     if (line.starts_with('[') && line.ends_with(']')) {
       is_inside = trimmed(line.substr(1, line.size() - 2)) == section;
       group.clear();

@@ -30,8 +30,7 @@ bool is_origin(const Version& last, const Claim& claim) {
 std::vector<Version> parse_versions(BytesView text) {
   std::vector<Version> versions;
   while (!text.empty()) {
-    const BytesView line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const BytesView line = take_until(text, '\n');
     const std::size_t space = std::min(line.find(' '), line.size());
     const auto index = to_number(line.substr(0, space));
     if (index) versions.push_back({*index, std::string(trimmed(line.substr(space)))});

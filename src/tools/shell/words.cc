@@ -29,11 +29,8 @@ std::string single_name(std::string_view argument) {
 
 std::vector<std::string> split_list(std::string_view list) {
   std::vector<std::string> items;
-  while (!list.empty()) {
-    const std::size_t comma = list.find(',');
-    const std::string_view item = trimmed(list.substr(0, comma));
+  for (const std::string_view item : split_trimmed(list, ',')) {
     if (!item.empty()) items.emplace_back(item);
-    list.remove_prefix(comma == std::string_view::npos ? list.size() : comma + 1);
   }
   return items;
 }

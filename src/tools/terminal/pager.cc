@@ -12,6 +12,8 @@
 #include <cstdlib>
 #include <vector>
 
+#include "common/base/text.h"
+
 namespace rqlite::terminal {
 namespace {
 
@@ -20,8 +22,7 @@ bool is_installed(const std::string& name) {
   const char* const variable = std::getenv("PATH");
   std::string_view folders = variable == nullptr ? "" : variable;
   while (!folders.empty()) {
-    const std::string_view folder = folders.substr(0, folders.find(':'));
-    folders.remove_prefix(folder.size() < folders.size() ? folder.size() + 1 : folder.size());
+    const std::string_view folder = take_until(folders, ':');
     if (access((std::string(folder) + "/" + name).c_str(), X_OK) == 0) return true;
   }
   return false;

@@ -1,6 +1,5 @@
 #include "api/http/admin/backup.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -44,9 +43,7 @@ struct Options {
 std::vector<std::string> names_in(std::string_view list) {
   std::vector<std::string> names;
   while (!list.empty()) {
-    const std::size_t comma = std::min(list.find(','), list.size());
-    const std::string_view name = trimmed(list.substr(0, comma), " \t\r\n");
-    list.remove_prefix(std::min(comma + 1, list.size()));
+    const std::string_view name = trimmed(take_until(list, ','), " \t\r\n");
     if (!name.empty()) names.emplace_back(name);
   }
   return names;

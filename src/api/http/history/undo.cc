@@ -58,8 +58,7 @@ Status read_undo_selection(std::string_view query, UndoRequest& asked) {
                                    "noleader", "timeout",    "redirect", "retries",
                                    "errors",   "whole_rows", "mcp",      ""};
   while (!query.empty()) {
-    const std::string_view pair = query.substr(0, query.find('&'));
-    query.remove_prefix(std::min(pair.size() + 1, query.size()));
+    const std::string_view pair = take_until(query, '&');
     const std::string name(pair.substr(0, pair.find('=')));
     if (kOthers.contains(name)) continue;
     if (name != "table" && name != "copy" && name != "user")

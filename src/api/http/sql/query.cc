@@ -1,6 +1,5 @@
 #include "api/http/sql/query.h"
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <stop_token>
@@ -12,6 +11,7 @@
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
 #include "common/base/check.h"
+#include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "common/net/connection_reply.h"
 #include "common/net/watch_client.h"
@@ -328,10 +328,9 @@ std::string_view script_error(BytesView statement) {
   if (statement.ends_with(';')) statement.remove_suffix(1);
   sqlite::Grammar grammar;
   while (!statement.empty()) {
-    const BytesView line = statement.substr(0, statement.find('\n'));
+    const BytesView line = take_until(statement, '\n');
     if (sqlite::is_terminator_line(line) && grammar.is_complete()) return "line with only GO or /";
     grammar.add(line);
-    statement.remove_prefix(std::min(line.size() + 1, statement.size()));
   }
   grammar.add("/**/");  // SQLite accepts a last comment without its end
   return grammar.is_complete() ? "" : "syntax error";
