@@ -9,6 +9,7 @@
 #include "api/http/request_memory.h"
 #include "api/http/sql/sql_request.h"
 #include "cluster/port/cluster.h"
+#include "common/base/text.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/database.h"
 #include "storage/replica/propose/long_writes.h"
@@ -265,11 +266,8 @@ bool is_checkpoint(const net::Request& request, const Result<requests::Statement
   if (!request.parameters.has("wait")) return false;
   if (parsed.ok()) return parsed->count == 0;
   if (!idempotency_key(request).ok()) return false;
-  constexpr const char* kBlanks = " \t\r\n";
-  const std::string_view body = request.body;
-  const std::size_t start = body.find_first_not_of(kBlanks);
-  return start == std::string_view::npos ||
-         body.substr(start, body.find_last_not_of(kBlanks) - start + 1) == "null";
+  const std::string_view body = trimmed(request.body, kJsonBlanks);
+  return body.empty() || body == "null";
 }
 
 }  // namespace

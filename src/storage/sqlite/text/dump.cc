@@ -29,10 +29,7 @@ struct Table {
 // Whether the text contains the word. In a comment or a name it means nothing, and then
 // sqlite_sequence stays in its place by name.
 bool has_autoincrement(const Table& table) {
-  constexpr std::string_view kWord = "autoincrement";
-  return std::search(table.sql.begin(), table.sql.end(), kWord.begin(), kWord.end(),
-                     [](char a, char b) { return (a >= 'A' && a <= 'Z' ? a + 32 : a) == b; }) !=
-         table.sql.end();
+  return to_lower(table.sql).find("autoincrement") != std::string::npos;
 }
 
 // Returns the text that ends the statement `sql`, which may itself end in a comment.
