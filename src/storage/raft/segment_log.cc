@@ -329,10 +329,4 @@ Status SegmentLog::restart_after(Index index, Term term) {
   return {};
 }
 
-std::uint64_t SegmentLog::disk_bytes() const {
-  std::uint64_t total = 0;
-  for (const Segment& segment : segments_) total += segment.bytes;
-  return total;
-}
-
 }  // namespace rqlite::raft

@@ -58,8 +58,7 @@ class SegmentLog final : public Log {
   [[nodiscard]] Index first_within(std::uint64_t bytes) const override;
   Status restart_after(Index index, Term term) override;
 
-  // Bytes of the segments in use, and the number of synced batches. Only on the log's thread.
-  [[nodiscard]] std::uint64_t disk_bytes() const;
+  // The number of synced batches. Only on the log's thread.
   [[nodiscard]] std::uint64_t syncs() const { return syncs_; }
 
  private:
