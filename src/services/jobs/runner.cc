@@ -87,6 +87,7 @@ Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
     if (!next) return schedule_.time_to_wait();
   }
   const Job& job = next->job;
+  const TimePoint began = clock_.now();
   const Nanos batches_before = store.time_of_batches();
   using Response = Result<requests::Requests::Response>;
   const Awaited<Response> first(pause_);
@@ -107,6 +108,7 @@ Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
     // The next first run reports an error that lasts.
     if (run->ok()) (void)add_run((*run)->results.front(), outcome);
   }
+  outcome.elapsed = clock_.now() - began;
   outcome.batches_took = store.time_of_batches() - batches_before;
   if (!outcome.status.ok()) failures_.count(fmt::format("{}: {}", job.name, outcome.status.text()));
   MutexLock lock(mutex_);

@@ -24,7 +24,8 @@ namespace rqlite::jobs {
 
 // See Schedule::State::is_behind.
 inline constexpr const char* kIsBehind =
-    "it still changes rows when it is due again. Unless it is catching up, remove \"repeat\"";
+    "it still changes rows when it is due again. That is fine while it catches up, but a job that "
+    "recomputes its rows must not have \"repeat\"";
 
 // Fails with the first error of the run.
 Result<std::uint64_t> changed_rows(const command::RequestResult& run);

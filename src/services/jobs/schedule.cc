@@ -9,7 +9,9 @@ namespace {
 
 // For the runs that are proposed together. Other writes wait for them.
 constexpr std::chrono::milliseconds kRunsTakeAtMost{400};
-constexpr int kRunsMax = 256;
+// When the rows run out, each may take all the steps of a short write.
+constexpr int kRunsMax = 64;
+constexpr std::chrono::milliseconds kFullQueue{50};
 
 // The first time after `now`.
 WallTime next_due(const Job& job, WallTime now) {
@@ -87,8 +89,10 @@ bool Schedule::note_runs(const std::string& name, const Outcome& outcome) {
     state->failures++;
   }
   const bool repeats = state->job.repeats && outcome.status.ok() && outcome.has_more;
-  if (repeats)
-    state->ready_at = clock_.now() + outcome.took - std::min(outcome.took, outcome.batches_took);
+  // Behind a full queue, most of the elapsed time is that of its commits and snapshots.
+  const Nanos pause =
+      outcome.batches_took >= kFullQueue ? Nanos(0) : outcome.elapsed - 3 * outcome.batches_took;
+  if (repeats) state->ready_at = clock_.now() + std::max(pause, Nanos(0));
   const Nanos share = std::min<Nanos>(2 * outcome.batches_took, kRunsTakeAtMost);
   const std::int64_t runs = repeats ? outcome.runs * share / std::max(outcome.took, Nanos(1)) : 1;
   state->runs = static_cast<int>(

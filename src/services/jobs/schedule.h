@@ -55,6 +55,7 @@ class Schedule {
     Nanos took{0};           // their execution
     Nanos batches_took{0};   // the execution of the queued writes that they have waited for
     int runs = 1;            // that have succeeded
+    Nanos elapsed{0};        // with all waits and commits
   };
   // Returns whether the job has just fallen behind.
   bool note_runs(const std::string& name, const Outcome& outcome);

@@ -22,8 +22,8 @@ class ScheduleTest : public ::testing::Test {
     if (!next) return "";
     clock_.advance(takes);
     const std::uint64_t changed = rows.ok() ? *rows : 0;
-    schedule_.note_runs(next->job.name,
-                        {rows.status(), changed, changed > 0, takes, batches_take_, next->runs});
+    schedule_.note_runs(next->job.name, {rows.status(), changed, changed > 0, takes, batches_take_,
+                                         next->runs, takes + batches_take_});
     return next->job.name;
   }
 
@@ -70,11 +70,13 @@ TEST_F(ScheduleTest, RepetitionGetsTwiceTheTimeOfTheBatchesThatItWaitsFor) {
   schedule_.set_jobs({{.name = "a", .every = 1min, .repeats = true}});
   const Schedule::State& state = schedule_.states()[0];
   batches_take_ = 100ms;
-  EXPECT_EQ(run_after(1min, 1U, 2ms), "a");
-  for (int i = 0; i < 4; i++) EXPECT_EQ(run_after(i < 2 ? 0ms : 100ms, 1U, state.runs * 2ms), "a");
-  EXPECT_EQ(state.runs, 100);
+  EXPECT_EQ(run_after(1min, 1U, 4ms), "a");
+  for (int i = 0; i < 4; i++) EXPECT_EQ(run_after(0s, 1U, state.runs * 4ms), "a");
+  EXPECT_EQ(state.runs, 50);
+  EXPECT_EQ(run_after(0s, 1U, 1ms), "a");
+  EXPECT_EQ(state.runs, 64);
   batches_take_ = 0s;
-  EXPECT_EQ(run_after(100ms, 1U, 200ms), "a");
+  EXPECT_EQ(run_after(0s, 1U, 200ms), "a");
   EXPECT_EQ(state.runs, 1);
 }
 
