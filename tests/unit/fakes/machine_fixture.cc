@@ -330,7 +330,8 @@ Status MachineOnDisk::open() {
   auto writer = execution::Writer::open(
       {.path = paths_.main(),
        .connection = {.foreign_keys = options_.foreign_keys, .base_vfs = vfs_.name()},
-       .capture = capture_ ? &*capture_ : nullptr},
+       .capture = capture_ ? &*capture_ : nullptr,
+       .clock = clock_},
       record->state.session);
   if (!writer.ok()) return writer.error();
   writer_ = std::move(*writer);

@@ -101,6 +101,15 @@ TEST_F(OpenRoundTest, NothingCountsAsAppliedBeforeTheOneCommit) {
   EXPECT_EQ(member_.writer().commits(), commits + 1);
 }
 
+TEST_F(OpenRoundTest, LoneBatchCommitsAtOnce) {
+  member_.clock().advance(100ms);
+  work();
+  member_.clock().advance(1s);
+  pass_on(batch("INSERT INTO t VALUES(2, zeroblob(400000))"));
+  work();
+  EXPECT_EQ(applied(), 4U);
+}
+
 TEST_F(OpenRoundTest, EndsForAPlainWrite) {
   pass_on(plain("INSERT INTO t VALUES(2, 2)"));
   work();

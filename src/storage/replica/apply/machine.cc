@@ -117,8 +117,10 @@ Status Machine::begin_round() {
   round_.admissions.clear();
   round_.bytes = round_.statements = 0;
   round_.began = writer_.clock().now();
+  // A lone batch would wait for a successor that does not come.
+  round_.may_be_late = todo_.size() > 1 || round_.began - round_.idle_since <=
+                                               round_.took + options_.late_commit.idle_max;
   round_.took = {};
-  round_.may_be_late = true;
   round_.has_waited = false;
   std::vector<Work> work;
   work.reserve(todo_.size());
