@@ -110,6 +110,15 @@ TEST_F(OpenRoundTest, LoneBatchCommitsAtOnce) {
   EXPECT_EQ(applied(), 4U);
 }
 
+TEST_F(OpenRoundTest, CountsAsWorkOfTheQueuesAfterALongWrite) {
+  WriterTime& time = member_.machine().writer_time();
+  time.turn_to(WriterTime::Work::kOther, member_.clock().now() - 2s);
+  time.turn_to(WriterTime::Work::kBatch, member_.clock().now());
+  pass_on(batch("INSERT INTO t VALUES(2, 2)"));
+  work();
+  EXPECT_FALSE(time.is_busy_with_other_writes(member_.clock().now()));
+}
+
 TEST_F(OpenRoundTest, EndsForAPlainWrite) {
   pass_on(plain("INSERT INTO t VALUES(2, 2)"));
   work();

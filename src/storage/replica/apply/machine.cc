@@ -273,7 +273,9 @@ Status Machine::run_round(bool may_wait) {
   });
   end_entry();
   round_.has_committed |= writer_.commits() != commits_before;
-  writer_time_.turn_to(round_.work = WriterTime::Work::kNone, writer_.clock().now());
+  // Otherwise, soon after a long write, the queues would take a late commit for more of that write.
+  round_.work = is_round_open() ? WriterTime::Work::kBatch : WriterTime::Work::kNone;
+  writer_time_.turn_to(round_.work, writer_.clock().now());
   if (!status.ok()) return stopped(status);
   round_.has_waited = is_round_open();
   if (!is_round_open()) RETURN_IF_ERROR(pass_changes());
