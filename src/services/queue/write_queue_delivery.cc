@@ -147,16 +147,15 @@ bool WriteQueue::on_stream_executed(std::uint64_t epoch, std::uint64_t last, raf
   const TimePoint now = clock_.now();
   cost_.end(now);
   executed_index_ = index;
-  const bool is_own_start = epoch == epoch_;
-  // The replay of an earlier start sends one batch at a time.
-  const bool is_awaited =
-      is_own_start ? pipeline_.executed(last, bytes_with_extra(), now) : !replay_.is_done;
+  // The replay of an earlier start sends one batch at a time. But until its first one is done, such
+  // entries come from the log of a restart, which late commits make quick.
+  const bool is_awaited = epoch == epoch_ ? pipeline_.executed(last, bytes_with_extra(), now)
+                                          : is_proposer || replay_.applied_index != raft::Index();
   needs_commit_ |= is_awaited && !is_proposer;
   const bool may_have_slot =
       pipeline_.batches() >= limits_.under_way.batches && batcher_.requests() > 0;
   if (needs_commit_ || may_have_slot) changed_.notify_one();
-  // Most entries of earlier starts come from the log at a restart, which should be quick.
-  return is_awaited && (is_own_start || is_proposer);
+  return is_awaited;
 }
 
 void WriteQueue::on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,

@@ -181,6 +181,15 @@ TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileTheLeaderCommitsLateAndTakesASnapshot
   EXPECT_LT(queue->report().depth + queue->report().in_flight, 4000U);
 }
 
+TEST_F(SpoolerTest, NobodyWaitsForTheLogThatARestartApplies) {
+  push_many(3);
+  restart();
+  cluster.leads = false;
+  EXPECT_FALSE(cluster.execute(0));
+  work();
+  EXPECT_EQ(cluster.confirmations, 0);
+}
+
 TEST_F(SpoolerTest, FollowerTellsTheLeaderWhenSomebodyWaitsForALateCommit) {
   cluster.leads = false;
   push_many(3);
