@@ -126,10 +126,12 @@ TEST_F(OpenRoundTest, EndsForAPlainWrite) {
 }
 
 TEST_F(OpenRoundTest, EndsOnlyForAReadOfItsOwnEntries) {
-  member_.applied().when(raft::Index(4), TimePoint::max(), [](const Status&) {});
+  const TimePoint deadline = member_.clock().now() + 1h;
+  member_.applied().when(raft::Index(4), deadline, [](const Status&) {});
+  member_.applied().when(raft::Index(3), TimePoint::max(), [](const Status&) {});  // a live query
   work();
   EXPECT_EQ(applied(), 2U);
-  member_.applied().when_readable(raft::Index(3), TimePoint::max(), [](const Status&) {});
+  member_.applied().when_readable(raft::Index(3), deadline, [](const Status&) {});
   work();
   EXPECT_EQ(applied(), 3U);
 }

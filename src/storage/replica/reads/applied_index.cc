@@ -120,7 +120,9 @@ raft::Index AppliedIndex::readable() {
 
 bool AppliedIndex::anybody_waits(raft::Index index) {
   MutexLock lock(mutex_);
-  return !waiters_.empty() && waiters_.begin()->first <= index;
+  // A live query has no deadline. It always waits for the next write, and must not hurry each one.
+  return std::any_of(waiters_.begin(), waiters_.upper_bound(index),
+                     [](const auto& each) { return each.second.deadline != TimePoint::max(); });
 }
 
 }  // namespace rqlite::replica
