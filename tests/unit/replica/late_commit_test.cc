@@ -105,9 +105,11 @@ TEST_F(OpenRoundTest, LoneBatchCommitsAtOnce) {
   member_.clock().advance(100ms);
   work();
   member_.clock().advance(1s);
+  pass_on(plain("INSERT INTO t VALUES(3, 3)"));
+  work();
   pass_on(batch("INSERT INTO t VALUES(2, zeroblob(400000))"));
   work();
-  EXPECT_EQ(applied(), 4U);
+  EXPECT_EQ(applied(), 5U);
 }
 
 TEST_F(OpenRoundTest, CountsAsWorkOfTheQueuesAfterALongWrite) {

@@ -147,7 +147,7 @@ void Machine::end_entry() {
     round_.statements += each.statements.size();
   if (deduplicator_.has_run(round_.entries.back(), round_.admissions.back().ticket, work))
     round_.may_be_late = false;
-  round_.idle_since = writer_.clock().now();
+  if (round_.admissions.back().ticket.place) round_.idle_since = writer_.clock().now();
 }
 
 bool Machine::is_round_full() {
