@@ -92,8 +92,13 @@ Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
   using Response = Result<requests::Requests::Response>;
   const Awaited<Response> first(pause_);
   requests.run_as_leader(job.request, job.timeout, first.taker());
-  // Without an index, each run that finds no more rows would scan the whole table.
-  const replica::WriteOptions extra{.timeout = job.timeout, .must_be_short = true};
+  // Without an index, each run that finds no more rows would scan the whole table. A short write
+  // gets the quick steps of a 16th of its timeout, so these get twice those that the last runs can
+  // have made.
+  const replica::WriteOptions extra{
+      .timeout = std::min(job.timeout,
+                          32 * std::max<Nanos>(next->run_took, std::chrono::microseconds(10))),
+      .must_be_short = true};
   std::vector<Awaited<Result<replica::Applied>>> others;
   for (int i = 1; i < next->runs; i++)
     store.database().write_request(job.request, extra,

@@ -93,6 +93,7 @@ bool Schedule::note_runs(const std::string& name, const Outcome& outcome) {
   const Nanos pause =
       outcome.batches_took >= kFullQueue ? Nanos(0) : outcome.elapsed - 3 * outcome.batches_took;
   if (repeats) state->ready_at = clock_.now() + std::max(pause, Nanos(0));
+  state->run_took = outcome.took / std::max(outcome.runs, 1);
   const Nanos share = std::min<Nanos>(2 * outcome.batches_took, kRunsTakeAtMost);
   const std::int64_t runs = repeats ? outcome.runs * share / std::max(outcome.took, Nanos(1)) : 1;
   state->runs = static_cast<int>(

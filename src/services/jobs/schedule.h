@@ -26,6 +26,7 @@ class Schedule {
     std::optional<TimePoint> ready_at = std::nullopt;  // of a run that waits
     bool is_repeating = false;
     int runs = 1;                 // that are proposed together next time
+    Nanos run_took{0};            // on average, the last time
     WallTime repeats_until = {};  // when it is due again
     bool is_behind = false;       // it has repeated beyond that time
     std::string mistake = {};     // see find_mistake()
