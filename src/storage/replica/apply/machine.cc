@@ -161,9 +161,10 @@ TimePoint Machine::commit_due() {
   // With the results and effects of a statement. The queue has a second copy of each entry.
   constexpr std::size_t kStatementBytes = 256;
   const std::size_t memory = 2 * round_.bytes + kStatementBytes * round_.statements;
+  const std::size_t memory_max = std::max(space_.in_flight_bytes_max(), 4 * kRoundEndsAtBytes);
   return options_.late_commit.due({round_.began, round_.idle_since,
                                    writer_.connection().dirty_pages(), groups_.result_bytes(),
-                                   memory < space_.in_flight_bytes_max()});
+                                   memory < memory_max});
 }
 
 Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {

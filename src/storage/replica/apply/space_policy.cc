@@ -30,7 +30,6 @@ void SpacePolicy::measure(TimePoint now) {
   resources_ = measure_();
   measure_at_ = now + Resources::kMeasureEvery;
   unmeasured_bytes_ = 0;
-  in_flight_bytes_max_ = resources_.in_flight_bytes_max();
   writer_.set_cache_bytes(resources_.cache_bytes());
   // With a margin, because the WAL and the log grow and shrink all the time.
   const bool was_full = is_disk_full_;
@@ -53,6 +52,8 @@ void SpacePolicy::rescale() {
   const TimePoint now = writer_.clock().now();
   if (now >= period_ends_) release_idle_cache(now);
   const bool is_heavy = load_.is_heavy(now);
+  // Otherwise the capacity of a queue bounds what waits for a stuck writer.
+  in_flight_bytes_max_ = is_heavy ? resources_.in_flight_bytes_max() : 0;
   if (!std::exchange(has_wal_grown_, is_heavy) && !is_heavy) return;
   constexpr std::uint64_t kWalBytesMax = 512 << 20;
   const std::uint64_t headroom = std::min(resources_.memory_bytes, resources_.usable_bytes());
