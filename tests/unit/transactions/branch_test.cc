@@ -262,7 +262,7 @@ TEST(BranchTest, EntryIsAppliedOnceAfterFullDisk) {
     ASSERT_TRUE(member.open().ok());
     std::vector<command::RequestResult> results;
     ASSERT_TRUE(apply_requests(member, {node.log[0]}, results).ok());
-    files.fail_after(3, ENOSPC);
+    files.fail_after(0, ENOSPC);
     ASSERT_EQ(apply_requests(member, {node.log[1]}, results).code(), Code::kDiskFull);
     ASSERT_EQ(member.resume().text(), "");
     EXPECT_EQ(member.dump(), node.machine.dump());
