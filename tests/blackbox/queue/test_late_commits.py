@@ -63,6 +63,17 @@ def test_queue_of_a_follower_survives_a_kill(trio, victim):
 
 
 @pytest.mark.slow
+def test_queued_writes_that_are_long_still_hold_back_their_senders(start_node):
+    node = start_node("-write-queue-capacity", "16")
+    node.client.must("CREATE TABLE t(n)")
+    slow = "INSERT INTO t SELECT count(*) FROM generate_series(1, 500000) WHERE value % 2"
+    for _ in range(200):
+        assert node.client.queue([slow]).status == 200
+    assert node.client.status("store.raft.last_log_index") > 200  # they have needed open entries
+    assert node.client.queue_report()["depth"] <= 16
+
+
+@pytest.mark.slow
 def test_plain_write_follows_all_queued_rows(start_node):
     node = start_node()
     node.client.must(*SCHEMA, "CREATE TABLE seen(count)")

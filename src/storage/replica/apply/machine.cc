@@ -1,6 +1,7 @@
 #include "storage/replica/apply/machine.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -91,10 +92,17 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
   Result<execution::RunAhead> run = execution::RunAhead();
   if (deduplicator_.may_admit(**command)) {
     const TimePoint began = writer_.clock().now();
-    writer_time_.turn_to(WriterTime::Work::kOther, began);
+    // Senders of slow writes must be slowed down. Only a very slow one counts as maintenance.
+    constexpr std::chrono::milliseconds kMaintenanceFrom{250};
+    bool is_batch = (*command)->place.has_value();
+    writer_time_.turn_to(is_batch ? WriterTime::Work::kBatch : WriterTime::Work::kOther, began);
     open_->wal_bytes_before = snapshotter_.wal_bytes_now();
     open_->commits_before = writer_.commits();
     run = groups_.run_ahead(**command, wants_effects(), [&] {
+      if (is_batch && writer_.clock().now() >= began + kMaintenanceFrom) {
+        is_batch = false;
+        writer_time_.turn_to(WriterTime::Work::kOther, writer_.clock().now());
+      }
       return must_stop() || (leader != nullptr && !leader->goes_on());
     });
     open_->took = writer_.clock().now() - began;
