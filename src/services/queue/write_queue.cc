@@ -390,7 +390,7 @@ std::optional<TimePoint> WriteQueue::batch_due(const std::optional<Pipeline::Slo
   const bool is_urgent = !admissions_.empty() || backlog_.requests() > 0 || is_flushing();
   const std::optional<TimePoint> due = is_urgent ? batcher_.oldest() : batcher_.due();
   const bool is_full =
-      2 * batcher_.requests() >= limits_.waiting.capacity ||
+      backlog_.requests() > 0 || 2 * batcher_.requests() >= limits_.waiting.capacity ||
       batcher_.bytes() >= std::min(kBacklogBatchBytes, limits_.waiting.bytes_max / 2);
   return due && !is_full ? std::max(*due, slot->from) : due;
 }

@@ -181,6 +181,24 @@ TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileTheLeaderCommitsLateAndTakesASnapshot
   EXPECT_LT(queue->report().depth + queue->report().in_flight, 4000U);
 }
 
+TEST_F(SpoolerTest, ExtraBatchesOfABacklogDoNotWait) {
+  limits.waiting.capacity = 100;
+  cluster.announced_level = command::kFifthLevel;
+  restart();
+  cluster.runs_long_write = true;
+  push("first");
+  wait(100ms);
+  for (int i = 0; i < 60; i++) ASSERT_TRUE(push(std::string(50'000, 'x')));
+  ASSERT_GT(queue->report().backlog, 20U);
+  while (queue->report().backlog > 20) {
+    cluster.deliver();
+    work();
+  }
+  cluster.bytes_with_extra = 32 << 20;
+  for (int i = 0; i < 20; i++) work();
+  EXPECT_GT(cluster.packets.size(), limits.under_way.batches + 2);
+}
+
 TEST_F(SpoolerTest, NobodyWaitsForTheLogThatARestartApplies) {
   push_many(3);
   restart();
