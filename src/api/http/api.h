@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/auth/gate.h"
+#include "api/http/counters.h"
 #include "api/http/local_node.h"
 #include "api/http/origin_policy.h"
 #include "common/base/clock.h"

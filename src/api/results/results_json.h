@@ -8,6 +8,7 @@
 
 #include "api/results/column_format.h"
 #include "common/base/bytes.h"
+#include "common/base/status.h"
 #include "storage/command/result.h"
 #include "storage/sqlite/changes/change_counts.h"
 #include "storage/sqlite/error.h"

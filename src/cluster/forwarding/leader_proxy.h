@@ -17,6 +17,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/scheduler.h"
+#include "storage/command/command.h"
 #include "storage/dedup/forwarded_writes.h"
 #include "storage/replica/members/cluster_view.h"
 

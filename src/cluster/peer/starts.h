@@ -11,6 +11,7 @@
 
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
+#include "common/base/result.h"
 #include "common/base/status.h"
 #include "storage/raft/types.h"
 

@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "services/requests/statements.h"
+#include "storage/command/request.h"
 #include "storage/command/result.h"
 #include "storage/command/user.h"
 #include "storage/execution/query.h"

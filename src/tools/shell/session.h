@@ -10,6 +10,7 @@
 #include "tools/output/results.h"
 #include "tools/shell/console.h"
 #include "tools/shell/node_client.h"
+#include "tools/shell/script_client.h"
 #include "tools/shell/script_runner.h"
 #include "tools/shell/settings.h"
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "services/undo/plan/plan.h"
 #include "services/undo/plan/rules.h"
