@@ -45,7 +45,7 @@ class AppliedIndex {
   [[nodiscard]] raft::Index value() EXCLUDES(mutex_);
   // The highest index for which when_readable() does not wait.
   [[nodiscard]] raft::Index readable() EXCLUDES(mutex_);
-  // Whether a caller waits for an index up to `index`.
+  // Whether a caller with a deadline waits for an index up to `index`.
   [[nodiscard]] bool anybody_waits(raft::Index index = raft::Index(UINT64_MAX)) EXCLUDES(mutex_);
 
  private:
