@@ -9,6 +9,7 @@
 
 #include "common/base/log.h"
 #include "services/requests/requests.h"
+#include "storage/execution/reader_pool.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::jobs {
