@@ -96,7 +96,7 @@ class BatchSink {
   // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
   [[nodiscard]] virtual raft::RaftId raft_id() = 0;
   [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
-  // See Resources::in_flight_bytes_max(). From any thread, under any lock.
+  // See SpacePolicy::in_flight_bytes_max(). From any thread, under any lock.
   [[nodiscard]] virtual std::size_t in_flight_bytes_max() { return 0; }
   // Whether batches that take long wait for writes that are not queued. From any thread, under any
   // lock.

@@ -56,7 +56,7 @@ class SpacePolicy {
   }
   // Adapts the sizes to the load, and passes them to the writer and the snapshotter.
   void rescale();
-  // That of the Resources that make_space() has last found. From any thread.
+  // That of the Resources under a ScatteredLoad, and otherwise 0. From any thread.
   [[nodiscard]] std::size_t in_flight_bytes_max() const { return in_flight_bytes_max_; }
 
   void note_extent(std::int64_t growth) EXCLUDES(mutex_);
@@ -79,7 +79,7 @@ class SpacePolicy {
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   ScatteredLoad load_;
   bool has_wal_grown_ = false;
-  std::atomic<std::size_t> in_flight_bytes_max_{resources_.in_flight_bytes_max()};
+  std::atomic<std::size_t> in_flight_bytes_max_{0};
   TimePoint period_ends_;
   Nanos busy_time_{0};  // of the apply rounds in this period
   Nanos busy_time_since_release_{0};
