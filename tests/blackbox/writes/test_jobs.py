@@ -1,6 +1,7 @@
 """Scheduled SQL, with the recipes of docs/guides/jobs.md as they stand there.
 
-JOBS_SECONDS=600 runs the tests of a database that stops growing for that long. RQLITE_AT_SCALE=1 deletes a million rows."""
+JOBS_SECONDS=600 runs the tests of a database that stops growing for that long.
+RQLITE_AT_SCALE=1 deletes a million rows."""
 
 import json
 import os
@@ -22,7 +23,8 @@ EXPIRE, ROLLUP = ({**json.loads(text)[0], "every": "1s"}
 AGENTS_GUIDE = (ROOT / "docs/guides/agents.md").read_text()
 # A row as each agent sends it, by its time and number.
 AGENT_ROWS = {
-    "Telegraf": lambda at, n: {"name": "cpu", "timestamp": at * 1000, "tags": {"host": n}, "fields": {"idle": 1}},
+    "Telegraf": lambda at, n: {"name": "cpu", "timestamp": at * 1000,
+                               "tags": {"host": n}, "fields": {"idle": 1}},
     "syslog-ng": lambda at, n: {"id": f"a@{n:016x}", "host": "web", "message": "line",
                                 "time": time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(at))}}
 SECONDS = int(os.environ.get("JOBS_SECONDS", 20))
@@ -146,7 +148,8 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
             time.sleep(1)
         for sender in senders:
             sender.result()
-    print("rows:", node.client.value("SELECT max(seq) FROM readings"), "pages:", node.client.value("PRAGMA page_count"))
+    print("rows:", node.client.value("SELECT max(seq) FROM readings"),
+          "pages:", node.client.value("PRAGMA page_count"))
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
