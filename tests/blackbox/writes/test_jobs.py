@@ -143,7 +143,7 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
         senders = [pool.submit(send, node.new_client()) for _ in range(2)]
         time.sleep(2 * age)
         while time.time() < end:
-            assert node.client.value("SELECT unixepoch() - min(at) FROM readings") < age + 8
+            assert node.client.value("SELECT unixepoch() - min(at) FROM readings") < age + 5
             assert node.client.queue_report()["depth"] < 1000
             time.sleep(1)
         for sender in senders:
