@@ -59,7 +59,7 @@ Credentials::Credentials(const std::vector<UserEntry>& entries)
   rejected_.fill(nobody_);
 }
 
-void Credentials::inherit_logins(const Credentials& earlier) const {
+void Credentials::inherit_verified(const Credentials& earlier) const {
   decltype(accepted_) known;
   {
     const MutexLock lock(earlier.mutex_);
@@ -69,10 +69,10 @@ void Credentials::inherit_logins(const Credentials& earlier) const {
   for (const auto& [name, user] : users_) {
     const User* const before = earlier.find(name);
     for (std::size_t i = 0; before != nullptr && i < before->hashes.size(); i++) {
-      const auto login = known.find({before, i});
+      const auto verified = known.find({before, i});
       const auto same = std::ranges::find(user.hashes, before->hashes[i]);
-      if (login == known.end() || same == user.hashes.end()) continue;
-      accepted_[{&user, static_cast<std::size_t>(same - user.hashes.begin())}] = login->second;
+      if (verified == known.end() || same == user.hashes.end()) continue;
+      accepted_[{&user, static_cast<std::size_t>(same - user.hashes.begin())}] = verified->second;
     }
   }
 }

@@ -51,8 +51,8 @@ class Credentials {
   Credentials(const Credentials&) = delete;
   Credentials& operator=(const Credentials&) = delete;
 
-  // Takes over the right logins of the users whose hashes are unchanged.
-  void inherit_logins(const Credentials& earlier) const EXCLUDES(mutex_);
+  // Takes over the verified credentials of the users whose hashes are unchanged.
+  void inherit_verified(const Credentials& earlier) const EXCLUDES(mutex_);
 
   // Takes microseconds.
   [[nodiscard]] Decision check(const std::optional<Login>& login, Needs needs) const

@@ -18,7 +18,7 @@ Gate::~Gate() { close(); }
 
 void Gate::replace(std::shared_ptr<const Credentials> credentials) {
   const MutexLock lock(mutex_);
-  if (credentials && credentials_) credentials->inherit_logins(*credentials_);
+  if (credentials && credentials_) credentials->inherit_verified(*credentials_);
   credentials_.swap(credentials);
 }
 

@@ -30,7 +30,7 @@ std::vector<UserEntry> clear_and_hashed() {
   return {{"bob", "in clear", {kQuery}}, {"mary", kHashOfSecret, {kQuery}}};
 }
 
-TEST(CredentialsTest, NewFileKeepsOnlyTheLoginsOfUnchangedHashes) {
+TEST(CredentialsTest, NewFileKeepsOnlyTheCredentialsOfUnchangedHashes) {
   const Credentials earlier({{"ann", kHashOfSecret, {kQuery}},
                              {"bob", kHashOfSecret, {kQuery}},
                              {"mary", kHashOfSecret, {kQuery}}});
@@ -39,7 +39,7 @@ TEST(CredentialsTest, NewFileKeepsOnlyTheLoginsOfUnchangedHashes) {
   const Credentials later({{"ann", kHashOfSecret, {kExecute}},
                            {"bob", kHashOfOther, {kQuery}},
                            {"new", kHashOfSecret, {kQuery}}});
-  later.inherit_logins(earlier);
+  later.inherit_verified(earlier);
   EXPECT_EQ(later.check(login("ann", "secret"), {kExecute}).verdict, kAllowed);
   EXPECT_EQ(later.check(login("ann", "secret"), {kQuery}).verdict, kDenied);
   for (const char* user : {"bob", "mary", "new"})
