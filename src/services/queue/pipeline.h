@@ -80,10 +80,10 @@ class Pipeline {
   // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: it has a slot.
   void add(std::vector<Request> requests, TimePoint arrived, TimePoint now);
 
-  // Somebody waits for this request, which need not be added yet.
+  // A client waits for this request, which need not be added yet.
   void await(std::uint64_t number);
   // This node has executed the requests up to `last`, but may commit them late. Returns whether
-  // somebody waits for that: a client, or the pipeline before it can send more.
+  // a client waits for that commit, or the pipeline does before it can send more.
   bool executed(std::uint64_t last, std::size_t bytes_with_extra, TimePoint now);
   [[nodiscard]] std::uint64_t executed_to() const { return executed_; }
   // Of the batches that the leader has yet to execute, as far as this node can tell.

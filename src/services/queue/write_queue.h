@@ -233,7 +233,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
   Replay::Progress replay_ GUARDED_BY(mutex_);
   raft::Index executed_index_ GUARDED_BY(mutex_);  // of the last batch that this node has executed
-  bool needs_commit_ GUARDED_BY(mutex_) = false;  // the leader must hear that somebody waits for it
+  bool needs_commit_ GUARDED_BY(mutex_) = false;   // the queue must ask the leader to commit it
   AdmissionQueue admissions_ GUARDED_BY(mutex_);
   struct Settling {
     std::uint64_t ticket;

@@ -65,7 +65,7 @@ class BatchListener {
   // The writer begins to execute an entry of this size.
   virtual void on_stream_begins(std::size_t /*bytes*/) {}
   // It has executed that entry's requests up to `last`, and may commit them late. Returns whether
-  // somebody waits for that commit. `is_proposer`: this node has proposed the entry, as the leader.
+  // the queue waits for that commit. `is_proposer`: this node has proposed the entry as the leader.
   virtual bool on_stream_executed(std::uint64_t /*epoch*/, std::uint64_t /*last*/, raft::Index,
                                   bool /*is_proposer*/) {
     return true;

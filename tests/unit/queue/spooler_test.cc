@@ -199,7 +199,7 @@ TEST_F(SpoolerTest, ExtraBatchesOfABacklogDoNotWait) {
   EXPECT_GT(cluster.packets.size(), limits.under_way.batches + 2);
 }
 
-TEST_F(SpoolerTest, NobodyWaitsForTheLogThatARestartApplies) {
+TEST_F(SpoolerTest, QueueDoesNotWaitForTheLogThatARestartApplies) {
   push_many(3);
   restart();
   cluster.leads = false;
@@ -208,7 +208,7 @@ TEST_F(SpoolerTest, NobodyWaitsForTheLogThatARestartApplies) {
   EXPECT_EQ(cluster.confirmations, 0);
 }
 
-TEST_F(SpoolerTest, FollowerTellsTheLeaderWhenSomebodyWaitsForALateCommit) {
+TEST_F(SpoolerTest, FollowerTellsTheLeaderWhenAClientWaitsForALateCommit) {
   cluster.leads = false;
   push_many(3);
   EXPECT_FALSE(cluster.execute(0));

@@ -43,15 +43,15 @@ class Deduplicator {
   Deduplicator(dedup::ClientSessions& outcomes, raft::RaftId self)
       : outcomes_(outcomes), self_(self) {}
 
-  // Sets the listener for this node's own batches. Once
-  // listen(nullptr) returns, the old listener is not called any more. From any thread.
+  // Sets the listener for this node's own batches. Once listen(nullptr) returns, the old listener
+  // is not called any more. From any thread.
   void listen(BatchListener* listener) EXCLUDES(mutex_);
 
   // Takes the requests that must not run out of `command`.
   Ticket admit(command::Command& command, raft::Index index,
                const snapshot::ReplicatedState& state);
   // These two tell the listener if the entry has new requests of this node's queue. The second
-  // returns whether somebody waits for them.
+  // returns whether that queue waits for their commit.
   void begins(const raft::Committed& entry, const Ticket& ticket) EXCLUDES(mutex_);
   bool has_run(const raft::Committed& entry, const Ticket& ticket, const Work& work)
       EXCLUDES(mutex_);

@@ -10,7 +10,7 @@
 
 namespace rqlite::replica {
 
-// Decides how long an apply round of queued batches waits for more of them, if nobody waits for it.
+// Decides how long an apply round of queued batches waits for more, unless a client needs it.
 //
 // The log is the durable record, and a commit only makes rows visible. A row with a random key
 // changes a page of its own in each index, and each commit writes that page again. So rows get

@@ -88,7 +88,7 @@ class Machine {
   Status apply(std::vector<raft::Committed> entries, bool may_wait = false);
   Status resume(bool may_wait = false);
   // If so, only these two may use the writer. Call resume() by commit_due(), which becomes earlier
-  // when somebody begins to wait for an applied index.
+  // when a reader or a follower begins to wait for an applied index.
   [[nodiscard]] bool is_round_open() const { return groups_.is_open(); }
   [[nodiscard]] TimePoint commit_due();
 
