@@ -15,8 +15,9 @@ struct SnapshotOptions {
   // These start a snapshot without waiting for the interval: a restart would replay too much.
   std::uint64_t urgent_wal_bytes = 16 << 20;
   std::uint64_t urgent_log_bytes = 64 << 20;
-  // let_wal_grow() puts a snapshot off only while a restart would replay for less than this.
-  Nanos grown_replay_max{std::chrono::seconds(3)};
+  // let_wal_grow() puts a snapshot off only while a restart would replay for less than this. A
+  // late commit may add another second before the next check.
+  Nanos grown_replay_max{std::chrono::seconds(2)};
   // At this size of the WAL, reads that block a snapshot or the WAL's restart are ended:
   // otherwise the WAL would grow for as long as they run.
   std::uint64_t wal_bytes_for_reads = std::uint64_t{1} << 30;

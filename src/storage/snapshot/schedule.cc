@@ -1,7 +1,6 @@
 #include "storage/snapshot/schedule.h"
 
 #include <algorithm>
-#include <chrono>
 
 namespace rqlite::snapshot {
 
@@ -35,9 +34,7 @@ std::uint64_t Schedule::grown_wal_bytes() const {
 }
 
 std::uint64_t Schedule::urgent_wal_bytes() const {
-  // A late commit may add so much before the next check.
-  constexpr std::chrono::seconds kNextRound{1};
-  if (replay_takes_ + kNextRound >= options_.grown_replay_max) return options_.urgent_wal_bytes;
+  if (replay_takes_ >= options_.grown_replay_max) return options_.urgent_wal_bytes;
   return std::max(options_.urgent_wal_bytes, grown_wal_bytes_);
 }
 

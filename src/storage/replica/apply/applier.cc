@@ -91,10 +91,6 @@ void Applier::apply_inline() {
   if (needs_snapshot || machine_.open_entry() || machine_.is_round_open()) expects_work_ = true;
 }
 
-Nanos Applier::time_spent() {
-  return machine_.has_run_ahead() || machine_.is_round_open() ? last_took() : Nanos(0);
-}
-
 void Applier::note_applied(TimePoint began) {
   last_took_ns_ = (clock_.now() - began).count();
   if (!machine_.is_round_open()) listener_.on_applied(machine_.now().index);
@@ -167,7 +163,7 @@ bool Applier::work_on_machine() {
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
   if (status.ok() && has_log_ended()) status = machine_.undo_run_ahead();
-  if (status.ok() && !machine_.has_run_ahead() && !machine_.is_round_open()) status = keep_house();
+  if (status.ok() && !machine_.is_in_transaction()) status = keep_house();
   if (status.ok() && machine_.open_entry()) status = run_open_entry();
   if (status.ok()) {
     MutexLock lock(mutex_);
@@ -238,7 +234,8 @@ Status Applier::apply_waiting() {
   }
   if (!unfinished && entries.empty() && (!is_open || may_wait)) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;
-  const TimePoint began = clock_.now() - time_spent();
+  // The machine has already spent time on the entries of an open transaction.
+  const TimePoint began = clock_.now() - (machine_.is_in_transaction() ? last_took() : Nanos(0));
   const Status status =
       entries.empty() ? machine_.resume() : machine_.apply(std::move(entries), may_wait);
   if (is_held_up(status)) stall(status);
@@ -348,7 +345,7 @@ std::unique_ptr<snapshot::View> Applier::view_if_idle() {
     if (!machine_mutex_.try_lock()) return nullptr;
   }
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.has_run_ahead() || machine_.is_round_open()) return nullptr;
+  if (machine_.is_in_transaction()) return nullptr;
   Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
   return view.ok() ? std::move(*view) : nullptr;
 }

@@ -119,8 +119,6 @@ class Applier {
   [[nodiscard]] bool has_log_ended() EXCLUDES(mutex_);
   // Notes that the disk is full, and tells those who wait.
   void stall(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  // The time that the machine has already spent on its next entries.
-  [[nodiscard]] Nanos time_spent() REQUIRES(machine_mutex_);
   void note_applied(TimePoint began) REQUIRES(machine_mutex_);
   // Whether begin_install() was called for a snapshot that is not installed yet.
   [[nodiscard]] bool is_asked_to_install() EXCLUDES(mutex_);

@@ -102,6 +102,8 @@ class Machine {
   // Whether that has left changes which are neither kept nor undone. If so, only apply(), install()
   // and undo_run_ahead() may use the writer.
   [[nodiscard]] bool has_run_ahead() const { return groups_.has_run_ahead(); }
+  // Whether the writer has an open transaction, for either reason.
+  [[nodiscard]] bool is_in_transaction() const { return is_round_open() || has_run_ahead(); }
   Status undo_run_ahead() { return groups_.undo_run_ahead(); }
   // For a recovery, after the last entry: drops an open entry there.
   Status end_log();

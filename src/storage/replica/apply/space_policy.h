@@ -78,7 +78,6 @@ class SpacePolicy {
   TimePoint warn_at_;                   // of short space
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   ScatteredLoad load_;
-  bool has_wal_grown_ = false;
   std::atomic<std::size_t> in_flight_bytes_max_{0};
   TimePoint period_ends_;
   Nanos busy_time_{0};  // of the apply rounds in this period
