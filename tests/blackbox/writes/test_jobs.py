@@ -139,17 +139,22 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
             rows = '{"at": %d, "value": 1}\n' % time.time() * 1000
             assert client.send("POST", "/db/rows/readings", rows).status == 200
 
+    lags, pages = [], []
     with ThreadPoolExecutor(2) as pool:
         senders = [pool.submit(send, node.new_client()) for _ in range(2)]
         time.sleep(2 * age)
         while time.time() < end:
-            assert node.client.value("SELECT unixepoch() - min(at) FROM readings") < age + 5
+            lags.append(node.client.value("SELECT unixepoch() - min(at) FROM readings") - age)
+            pages.append(node.client.value("PRAGMA page_count"))
             assert node.client.queue_report()["depth"] < 1000
             time.sleep(1)
         for sender in senders:
             sender.result()
-    print("rows:", node.client.value("SELECT max(seq) FROM readings"),
-          "pages:", node.client.value("PRAGMA page_count"))
+    print("rows:", node.client.value("SELECT max(seq) FROM readings"), "pages:", pages[::10], "lags:", lags)
+    assert pages[-1] < 1.25 * pages[0]
+    # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those.
+    assert max(lags) < max(5, age)
+    assert max(lags[len(lags) // 2:]) < 5
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
