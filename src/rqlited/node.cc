@@ -23,6 +23,7 @@
 #include "rqlited/start/stop_watch.h"
 #include "rqlited/version.h"
 #include "services/queue/write_queue.h"
+#include "storage/command/release.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/store.h"
@@ -253,6 +254,7 @@ monitoring::Components Node::monitored() const {
 
 void Node::add_to(json::JsonTree& tree) const {
   tree["store"]["database"] = options_.database;
+  if (options_.cluster_level_max > 0) tree["store"]["level_held"] = options_.cluster_level_max;
   tree["network"] = network_status();
   tree["cluster"]["addr"] = options_.raft_adv_addr;
   tree["cluster"]["api_addr"] = options_.http_adv_addr;
@@ -367,8 +369,14 @@ Status Node::take_directory() {
   Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths.lock());
   if (!lock.ok()) return lock.error().with_context("failed to open store");
   lock_.emplace(std::move(*lock));
-  if (const auto level = level_of_data(files, paths); level && *level < command::kLevelMin) {
-    return needs_earlier_release(fmt::format("the data has cluster level {}", *level));
+  const std::uint32_t level =
+      level_of_data(files, paths).value_or(options_.held(command::kLevelMax));
+  if (level < command::kLevelMin) {
+    return needs_earlier_release(fmt::format("the data has cluster level {}", level));
+  }
+  if (options_.held(level) < level) {
+    return invalid("failed to open store: " +
+                   command::needs_later_release("the data in " + paths.directory, level, ""));
   }
   const bool is_shared = has_group_access(paths.directory);
   const auto is_private = [&](const std::string& name) {
@@ -430,12 +438,12 @@ Status Node::open_cluster() {
   cluster.api_url = api_->node().options().identity.api_url;
   cluster.version = kVersion;
   cluster.database = options_.database;
-  cluster.release = {.level_max = level_max(), .sqlite = sqlite::library_source()};
+  cluster.release = {.level_max = options_.held(level_max()), .sqlite = sqlite::library_source()};
   if (has_later_release() && options_.queue_spool_bytes == 0) {
     warn("rqlited",
          "this node keeps the cluster at its level: without a spool, the change to the new "
          "SQLite would lose queued writes. Start it without -write-queue-spool-bytes 0");
-    cluster.release.level_max = command::kLevelMax;
+    cluster.release.level_max = options_.held(command::kLevelMax);
   }
   // The later release cannot replay the archive that a new cluster begins with.
   cluster.delays_later_release = [this] { return !has_started_; };
@@ -487,6 +495,7 @@ Status Node::open_cluster() {
   founding.raft_address = options_.raft_adv_addr;
   founding.wants_vote = !options_.raft_non_voter;
   founding.expect = founders();
+  founding.level_max = options_.held(command::kLevelMax);
   founding.awaits_backup = founding.expect > 0 && !options_.auto_restore.empty();
   return cluster_->read_vote(std::move(founding), posix_file_system(), paths.founding())
       .with_context("failed to open store");
@@ -548,7 +557,7 @@ Status Node::open_store() {
   store->connection.extensions = connection_.extensions;
   store->read_connections_max = shares_.readers;
   store->budget = &budget_;
-  store->level_max = level_max();
+  store->level_max = options_.held(level_max());
   store->on_failure = fail_hard;
   store->on_other_level = [this](std::uint32_t level) {
     log("rqlited", "the cluster has level {}, which another release applies", level);

@@ -165,7 +165,7 @@ std::vector<FoundingRound::Reply> Founder::ask(const std::vector<FoundingRound::
     const auto& [address, request] = calls[i];
     if (address == options_.raft_address) {
       const Result<Bytes> body = answer_now(request, true);
-      replies[i] = body.ok() ? reply_of(request, *body, command::kLevelMax)
+      replies[i] = body.ok() ? reply_of(request, *body, options_.level_max)
                              : FoundingRound::Reply{{}, {}, body.error().text()};
       continue;
     }

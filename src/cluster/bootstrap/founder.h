@@ -38,6 +38,7 @@ class Founder {
     bool wants_vote = true;
     std::uint64_t expect = 0;    // how many nodes found a cluster; 0: this node founds none
     bool awaits_backup = false;  // the cluster is to begin with a backup
+    std::uint32_t level_max = command::kLevelMax;  // at which this node bootstraps a cluster
     // Timeout of each step of a round.
     std::chrono::nanoseconds patience{std::chrono::seconds(2)};
   };
@@ -46,6 +47,7 @@ class Founder {
   static Result<std::unique_ptr<Founder>> open(Options options, FileSystem& files, std::string path,
                                                net::Client& client);
 
+  [[nodiscard]] std::uint32_t level_max() const { return options_.level_max; }
   // Whether this node is bound to found a cluster with certain others, or has done so.
   [[nodiscard]] bool is_bound() EXCLUDES(mutex_);
   // Begins to answer. If the vote says that the cluster is founded, this node becomes its member.

@@ -122,7 +122,8 @@ void MembersService::raise_if_all_support_it(JoinProbe& levels, std::uint32_t le
       continue;
     if (std::exchange(level_kept_by_, entry.member.node_id) != entry.member.node_id) {
       log("cluster",
-          "the cluster upgrades to level {} as soon as node {} runs a release that supports it",
+          "the cluster upgrades to level {} as soon as node {} runs a release that supports it, "
+          "without -cluster-level-max",
           level, entry.member.node_id);
     }
     return;

@@ -97,10 +97,11 @@ void bootstrap(Cluster& cluster, net::Request request, std::shared_ptr<net::Repl
                  refusal = refuse_other_database(cluster, request), reply](bool may) {
     if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
     if (refusal) return reply->send(*refusal);
-    cluster.founder().answer(wish, [reply](Result<Bytes> answer) {
+    cluster.founder().answer(wish, [&cluster, reply](Result<Bytes> answer) {
       if (!answer.ok()) return reply->send(peer::failure(answer.error()));
       net::Response response = peer::content(std::move(*answer));
-      response.headers.emplace_back(bootstrap::kLevelHeader, std::to_string(command::kLevelMax));
+      response.headers.emplace_back(bootstrap::kLevelHeader,
+                                    std::to_string(cluster.founder().level_max()));
       reply->send(std::move(response));
     });
   };

@@ -63,6 +63,9 @@ void declare_flags(Flags& flags, Options& options) {
             "Compress snapshots that this node sends or receives");
   flags.add("cluster-connect-timeout", &options.cluster_connect_timeout,
             "Timeout for connecting to another node");
+  flags.add("cluster-level-max", &options.cluster_level_max,
+            "Highest cluster level that this node accepts, so that you can return to the release "
+            "of that level; 0 means no limit");
   flags.add("raft-non-voter", &options.raft_non_voter, "Join as a non-voting read replica");
   flags.add("bootstrap-expect", &options.bootstrap_expect,
             "Number of nodes that bootstrap a cluster together, each with the same -join or "

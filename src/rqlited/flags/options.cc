@@ -18,6 +18,7 @@
 #include "rqlited/flags/settings.h"
 #include "rqlited/process_status.h"
 #include "services/backup/encryption.h"
+#include "storage/command/level.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -265,6 +266,9 @@ std::optional<std::string> validate(const Options& options) {
   if (options.node_cert.empty() && (!options.node_ca_cert.empty() || options.node_verify_client)) {
     return "-node-ca-cert and -node-verify-client require -node-cert and -node-key";
   }
+  if (options.held(command::kFourthLevel) < command::kFourthLevel) {
+    return "-cluster-level-max must be 0, or at least 4";
+  }
   if (options.join_attempts < 1) return "-join-attempts must be greater than 0";
   if (options.join_interval < Options::Duration::zero()) {
     return "-join-interval must not be negative";
@@ -429,6 +433,11 @@ std::vector<std::string> parts_of(const std::string& text) {
 std::vector<std::string> Options::extensions() const { return parts_of(extensions_path); }
 
 std::vector<std::string> Options::join() const { return parts_of(join_text); }
+
+std::uint32_t Options::held(std::uint32_t level) const {
+  const bool is_lower = cluster_level_max > 0 && cluster_level_max < level;
+  return is_lower ? static_cast<std::uint32_t>(cluster_level_max) : level;
+}
 
 std::uint16_t Options::raft_port() const {
   const std::string port = raft_addr.substr(raft_addr.rfind(':') + 1);

@@ -49,6 +49,7 @@ struct Options {
   Duration cluster_connect_timeout{std::chrono::seconds(30)};
   bool compress_snap_transport = false;
   bool raft_non_voter = false;
+  std::uint64_t cluster_level_max = 0;  // 0: no limit
 
   std::int64_t bootstrap_expect = 0;  // how many nodes found the cluster; 0: it exists
   Duration bootstrap_expect_timeout{std::chrono::seconds(120)};
@@ -124,6 +125,8 @@ struct Options {
   [[nodiscard]] std::optional<discovery::DiscoMode> disco() const {
     return discovery::disco_mode_of(disco_mode);
   }
+  // `level`, or cluster_level_max if that is lower.
+  [[nodiscard]] std::uint32_t held(std::uint32_t level) const;
   // The port of raft_addr, which may have no host.
   [[nodiscard]] std::uint16_t raft_port() const;
   // Whether a new node founds a cluster by itself.

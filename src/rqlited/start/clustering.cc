@@ -306,7 +306,7 @@ Status Clustering::found_alone() {
   deps_.store.member().found(
       deps_.new_cluster_id,
       {{deps_.store.member().raft_id(), snapshot::Member{options.node_id, options.raft_adv_addr}}},
-      true, !options.auto_restore.empty(), command::kLevelMax);
+      true, !options.auto_restore.empty(), options.held(command::kLevelMax));
   const TimePoint deadline = later(deps_.clock.now(), kFoundedAfter);
   while (deps_.store.member().waits()) {
     if (deps_.clock.now() >= deadline) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "storage/command/release.h"
 
 namespace rqlite::history {
 namespace {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 namespace rqlite::command {
 
@@ -128,14 +127,5 @@ extern const std::uint32_t kLevelMin;
 extern const char* const kSqliteOfLevels;
 // The last release that applies the level before kLevelMin; empty if there is no such level.
 extern const char* const kEarlierRelease;
-
-// The error of a node that finds a level above its own.
-inline std::string needs_later_release(const std::string& what, std::uint32_t level,
-                                       const std::string& release) {
-  return what + " needs cluster level " + std::to_string(level) + ", and this release supports " +
-         std::to_string(kLevelMax) + ": start " +
-         (release.empty() ? "the release that wrote it" : "release " + release) +
-         ", or a later one. Nothing is lost";
-}
 
 }  // namespace rqlite::command

@@ -21,11 +21,24 @@ std::optional<Release> release_of(std::string_view text) {
   return release;
 }
 
+std::string needs_later_release(const std::string& what, std::uint32_t level,
+                                const std::string& release) {
+  const std::string needs = what + " needs cluster level " + std::to_string(level);
+  if (level <= kLevelMax) {
+    return needs + ", and a level never falls: start this node without -cluster-level-max. " +
+           "Nothing is lost";
+  }
+  return needs + ", and this release supports " + std::to_string(kLevelMax) + ": start " +
+         (release.empty() ? "the release that wrote it" : "release " + release) +
+         ", or a later one. Nothing is lost";
+}
+
 Status check_release(const Release& other, const Release& own) {
   if (other.level_max < own.level) {
     return {Code::kInvalid, "this cluster has level " + std::to_string(own.level) +
                                 ", and the other node's release supports " +
-                                std::to_string(other.level_max) + ": it needs a later one"};
+                                std::to_string(other.level_max) +
+                                ": it needs a later one, or a higher -cluster-level-max"};
   }
   if (other.level == own.level && other.sqlite != own.sqlite) {
     return {Code::kInvalid, "this cluster runs SQLite " + own.sqlite + ", and the other node " +

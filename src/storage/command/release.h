@@ -23,6 +23,10 @@ struct Release {
 std::string to_text(const Release& release);
 std::optional<Release> release_of(std::string_view text);
 
+// The error of a node that finds a level above its own, or above its -cluster-level-max.
+std::string needs_later_release(const std::string& what, std::uint32_t level,
+                                const std::string& release);
+
 // Why a node with release `other` cannot be in a cluster with one of `own`; ok if it can.
 //
 // When the level rises, each member switches as it applies the same entry, and may run another

@@ -278,7 +278,7 @@ Status Store::found_if_new() {
   record = bootstrap_record(
       options_.new_cluster_id.empty() ? make_cluster_id() : options_.new_cluster_id,
       {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
-  record.state.level = command::kLevelMax;
+  record.state.level = std::min(command::kLevelMax, options_.level_max);
   record.state.secret = make_secret();
   record.state.has_history_by_default = true;
   return snapshot_slot_->replace(encode_snapshot_record(record));

@@ -4,6 +4,7 @@
 
 #include "common/base/disk_space.h"
 #include "common/base/log.h"
+#include "storage/command/release.h"
 #include "storage/raft/log_recovery.h"
 #include "storage/snapshot/direct_access.h"
 #include "storage/snapshot/wal_drain.h"

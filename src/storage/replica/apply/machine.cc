@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/disk_space.h"
 #include "storage/command/command.h"
+#include "storage/command/release.h"
 #include "storage/command/user.h"
 #include "storage/raft/members.h"
 #include "storage/replica/members/cluster_view.h"

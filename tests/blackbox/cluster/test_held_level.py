@@ -1,0 +1,55 @@
+"""-cluster-level-max. tests/faults/test_way_back.py returns to the earlier release."""
+
+import pytest
+
+from members import INSERT, TABLE
+from node import eventually, launch, run
+
+HELD = ("-cluster-level-max", "6")
+
+
+def level(node):
+    return node.client.status("store.level")
+
+
+def test_level_rises_only_without_the_flag_and_never_falls(start_node):
+    node = start_node(*HELD)
+    node.client.must(TABLE, [INSERT, 1])
+    assert (level(node), node.client.status("store.level_held")) == (6, 6)
+    node.flags = ()
+    node.restart()
+    eventually(lambda: level(node) == 7)
+    node.client.must([INSERT, 2])
+    # After the kill, only the log has the new level.
+    for end in node.kill, node.stop:
+        end()
+        node.flags = HELD
+        code, log = node.fail_to_start()
+        assert code == 1 and "needs cluster level 7" in log and "without -cluster-level-max" in log
+        node.flags = ()
+        node.start()
+        assert node.client.value("SELECT count(*) FROM t") == 2
+
+
+@pytest.mark.parametrize("holder", [0, 2])
+def test_one_node_holds_the_level_of_a_new_cluster(make_member, holder):
+    nodes = [make_member() for _ in range(3)]
+    for node in nodes:
+        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
+    nodes[holder].flags += HELD
+    launch(nodes)
+    for node in nodes:
+        eventually(node.is_ready)
+    nodes[1].client.must(TABLE)
+    assert [level(node) for node in nodes] == [6] * 3
+
+
+def test_node_with_the_flag_cannot_join_a_higher_level(make_member):
+    first = make_member()
+    first.start()
+    code, log = make_member(*HELD, "-join-attempts", "1", first=first).fail_to_start()
+    assert code == 1 and "a higher -cluster-level-max" in log
+
+
+def test_level_without_a_way_back_is_refused(home):
+    assert "at least 4" in run("-cluster-level-max", "3", home).stderr
