@@ -21,6 +21,7 @@
 #include "rqlited/start/announcements.h"
 #include "rqlited/start/start_checks.h"
 #include "rqlited/start/stop_watch.h"
+#include "rqlited/start/suspect_database.h"
 #include "rqlited/version.h"
 #include "services/queue/write_queue.h"
 #include "storage/command/release.h"
@@ -156,6 +157,9 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       [this] { return open_to_all().with_context(kStore); },
       cannot_fail([this] { export_metrics(); }),
       [=, this] { return get_into_cluster(stop_is_wanted).with_context(kCluster); },
+      [this] {
+        return clear_suspicion(*cluster_, services_->scrubber, clock_, start_stop_.get_token());
+      },
       cannot_fail([this] { finish_start(); }),
   };
 }
@@ -554,6 +558,10 @@ bool Node::founds() const {
 Status Node::open_store() {
   Result<replica::Store::Options> store = store_options(options_);
   if (!store.ok()) return store.error();
+  const Result<bool> is_suspect =
+      has_suspect_database(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
+  if (!is_suspect.ok()) return is_suspect.error();
+  store->is_suspect = *is_suspect;
   store->connection.extensions = connection_.extensions;
   store->read_connections_max = shares_.readers;
   store->budget = &budget_;
@@ -597,6 +605,7 @@ Status Node::open_store() {
       replica::Store::open(std::move(*store), posix_file_system(), clock_, std::move(lock_));
   if (!opened.ok()) return opened.error();
   store_ = std::move(*opened);
+  keep_rqlite_out(posix_file_system(), store_->paths());
   // A start that is refused before the node serves anyone leaves the last snapshot as it is.
   teardown_.add(Phase::kStore, [this] { store_->close(queue_ ? kLastSnapshotTimeout : 0s); });
   if (const auto& done = store_->options().recovery) {

@@ -140,6 +140,7 @@ Bytes encode(const NodeMeta& meta) {
   writer.add_uint64(3, meta.commit.value());
   writer.add_uint32(4, meta.level);
   if (meta.has_backup) writer.add_bool(5, true);
+  if (meta.is_suspect) writer.add_bool(6, true);
   return bytes;
 }
 
@@ -162,6 +163,9 @@ std::optional<NodeMeta> decode_node_meta(BytesView bytes) {
         return true;
       case varint(5):
         meta.has_backup = reader.get_uint64() != 0;
+        return true;
+      case varint(6):
+        meta.is_suspect = reader.get_uint64() != 0;
         return true;
       default:
         return false;

@@ -114,6 +114,8 @@ struct NodeMeta {
   // It has the backup that the cluster awaits. Only members of such a cluster say so, because
   // earlier releases cannot read it.
   bool has_backup = false;
+  bool is_suspect =
+      false;  // see replica::Damage; earlier releases take such a node for unreachable
 };
 Bytes encode(const NodeMeta& meta);
 std::optional<NodeMeta> decode_node_meta(BytesView bytes);

@@ -185,6 +185,10 @@ void Cluster::end_writes(std::string why) {
 }
 
 Status Cluster::takes_writes() {
+  // A suspect would tell its queue's clients the wrong results.
+  if (replica::Store* store = store_; store != nullptr && store->member().is_suspect()) {
+    return store->member().has_data();
+  }
   if (!writes_ended_) return {};
   MutexLock lock(mutex_);
   return {Code::kUnavailable, why_no_writes_};
@@ -357,6 +361,7 @@ peer::NodeMeta Cluster::meta() {
   if (replica::Store* store = store_) {
     meta.commit = store->report().raft.commit;
     meta.has_backup = has_backup_ && store->view().awaits_backup();
+    meta.is_suspect = store->member().is_suspect();
   }
   return meta;
 }
@@ -407,7 +412,8 @@ void Cluster::look_for_leader() {
 
 void Cluster::hand_over_if_damaged() {
   replica::Store* store = store_;
-  if (store == nullptr || !store->member().is_damaged() || !store->member().is_leader()) return;
+  if (store == nullptr || !store->integrity().awaits_replacement() || !store->member().is_leader())
+    return;
   if (clock_.now() < next_hand_over_) return;
   next_hand_over_ = clock_.now() + kHandOverEvery;
   members_->hand_over("", [](const Status& status) {

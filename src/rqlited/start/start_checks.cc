@@ -8,6 +8,7 @@
 
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/flags/node_options.h"
 #include "storage/replica/recovery/last_members.h"
@@ -104,13 +105,21 @@ std::optional<std::uint32_t> level_of_data(FileSystem& files,
   return record ? std::optional(record->state.level) : std::nullopt;
 }
 
+void keep_rqlite_out(FileSystem& files, const snapshot::DatabaseFiles& paths) {
+  const Status made = files.make_directories(paths.log_of_rqlite());
+  if (made.ok() && files.sync_directory(paths.directory).ok()) return;
+  warn("store",
+       "a start of the original rqlite would erase the database, because {} is no directory",
+       paths.log_of_rqlite());
+}
+
 Status refuse_data_of_rqlite(FileSystem& files, const snapshot::DatabaseFiles& paths) {
   const Result<bool> is_ours = files.exists(paths.snapshot());
   if (!is_ours.ok() || *is_ours) return {};
-  for (const char* name : {"raft.db", "rsnapshots"}) {
-    const std::string path = paths.directory + "/" + name;
+  for (const std::string& path : {paths.log_of_rqlite(), paths.directory + "/rsnapshots"}) {
     const Result<FileSystem::Kind> kind = files.kind(path);
     if (!kind.ok() || *kind == FileSystem::Kind::kNothing) continue;
+    if (path == paths.log_of_rqlite() && *kind == FileSystem::Kind::kDirectory) continue;
     return invalid(fmt::format(
         "{} is data of rqlite, which this program cannot read. To migrate, start rqlite with it "
         "once more and take a backup (curl -o backup.sqlite localhost:4001/db/backup). Then start "

@@ -39,4 +39,7 @@ std::optional<std::uint32_t> level_of_data(FileSystem& files, const snapshot::Da
 // mistake for none. The text says how to migrate.
 Status refuse_data_of_rqlite(FileSystem& files, const snapshot::DatabaseFiles& paths);
 
+// Call this once the store is open: until then, earlier releases would take it for rqlite's data.
+void keep_rqlite_out(FileSystem& files, const snapshot::DatabaseFiles& paths);
+
 }  // namespace rqlite::rqlited

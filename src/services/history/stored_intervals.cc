@@ -130,7 +130,8 @@ StoredIntervals lost_by(Status loss) {
   return none;
 }
 
-// Ok if `main` is as the snapshot `record` has left it. Then also sets `checksum`, if there is one.
+}  // namespace
+
 Status check_main(FileSystem& files, const snapshot::DatabaseFiles& paths,
                   const snapshot::SnapshotRecord& record, File& main,
                   std::optional<MainChecksum>& checksum) {
@@ -151,8 +152,6 @@ Status check_main(FileSystem& files, const snapshot::DatabaseFiles& paths,
   checksum = stored;
   return {};
 }
-
-}  // namespace
 
 StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles& paths,
                                const snapshot::SnapshotRecord& record, File* main) {

@@ -24,6 +24,11 @@ struct StoredIntervals {
   Status loss;                           // why older files are of no use; ok if there are none
 };
 
+// Ok if `main` is as the snapshot `record` has left it. Then also sets `checksum`, if there is one.
+Status check_main(FileSystem& files, const snapshot::DatabaseFiles& paths,
+                  const snapshot::SnapshotRecord& record, File& main,
+                  std::optional<MainChecksum>& checksum);
+
 // Changes nothing. Finds no interval that depends on `main`, the main file, if another program has
 // changed that. Null: does not check this.
 StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles& paths,

@@ -72,8 +72,9 @@ void Scrubber::work() {
   jobs_->refuse_all();
 }
 
-void Scrubber::begin(Done done) {
-  jobs_->post([this, done] { done(run()); }, [done] { done(membership::stopping()); });
+void Scrubber::begin(Done done, bool repairs) {
+  jobs_->post([this, done, repairs] { done(run(repairs)); },
+              [done] { done(membership::stopping()); });
 }
 
 Scrubber::Report Scrubber::report() {
@@ -81,7 +82,7 @@ Scrubber::Report Scrubber::report() {
   return report_;
 }
 
-Status Scrubber::run() {
+Status Scrubber::run(bool repairs) {
   RETURN_IF_ERROR(store_.database().may_write());
   const TimePoint began = clock_.now();
   members_ = store_.member().membership();
@@ -111,7 +112,7 @@ Status Scrubber::run() {
     }
   }
   const bool is_whole = status.ok();
-  if (is_whole) status = conclude();
+  if (is_whole) status = repairs ? conclude() : check_all_agree();
   MutexLock lock(mutex_);
   report_.is_running = false;
   report_.runs++;
@@ -197,20 +198,30 @@ void Scrubber::note(const ScrubVerdict& verdict) {
   report_.findings.insert(verdict.findings.begin(), verdict.findings.end());
 }
 
-Status Scrubber::conclude() {
+bool Scrubber::has_sound_majority() const {
   const raft::RaftId self = store_.member().raft_id();
   std::size_t sound_voters = 0;
   for (const auto& [id, entry] : members_.entries()) {
     const bool answered = id == self || asked_.contains(id);
     if (entry.votes && answered && !damaged_.contains(id)) sound_voters++;
   }
+  return 2 * sound_voters > members_.voters();
+}
+
+Status Scrubber::check_all_agree() {
+  if (!damaged_.empty() || !report().disputed.empty()) return {Code::kFailed, "the members differ"};
+  return has_sound_majority() ? Status() : Status(Code::kFailed, "too few members answer");
+}
+
+Status Scrubber::conclude() {
+  const raft::RaftId self = store_.member().raft_id();
   std::vector<std::string> said;
   const auto say = [&said](std::string what) {
     log("cluster", "scrub: {}", what);
     said.push_back(std::move(what));
   };
   // A member that waits for a snapshot stores no log entries.
-  const bool can_spare = 2 * sound_voters > members_.voters();
+  const bool can_spare = has_sound_majority();
   const bool leader_is_sound = can_spare || !damaged_.contains(self);
   const auto repair = [&](raft::RaftId id) {
     const std::set<std::string>& tables = damaged_.at(id);

@@ -73,7 +73,8 @@ class Scrubber {
   void add_routes(peer::Routes& routes);
 
   // Starts a run once the earlier ones have ended. kNotLeader: another node leads.
-  void begin(Done done);
+  // Without `repairs`, it only checks that a majority answers, and that all answers are equal.
+  void begin(Done done, bool repairs = true);
   // Cancels all runs.
   void stop();
   [[nodiscard]] Report report() EXCLUDES(mutex_);
@@ -82,7 +83,7 @@ class Scrubber {
   using Digests = std::map<raft::RaftId, execution::ContentDigest>;
 
   void work();
-  Status run() EXCLUDES(mutex_);
+  Status run(bool repairs) EXCLUDES(mutex_);
   // Compares the part that begins at `from`, and sets `from` to the next one.
   Status read_part(Bytes& from) EXCLUDES(mutex_);
   Result<raft::Index> put_step(BytesView from);
@@ -93,6 +94,8 @@ class Scrubber {
   // without them. The leader sends the new databases, so nobody gets one from a leader that differs
   // and has to stay.
   Status conclude() EXCLUDES(mutex_);
+  Status check_all_agree() EXCLUDES(mutex_);
+  [[nodiscard]] bool has_sound_majority() const;
   Status replace(raft::RaftId member, const std::set<std::string>& tables);
   [[nodiscard]] std::string name_of(raft::RaftId member) const;
 

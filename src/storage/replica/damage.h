@@ -29,11 +29,14 @@ class Damage {
     if (!is_known_ || replaced == replaced_before_) return false;
     tables_.clear();
     repaired_++;
+    is_suspect_ = false;
     is_known_ = false;
     return true;
   }
-  // Does not lock.
+  // These do not lock. A suspect database is one that another program may have changed.
   [[nodiscard]] bool is_known() const { return is_known_; }
+  [[nodiscard]] bool is_suspect() const { return is_suspect_; }
+  void set_suspect(bool is_suspect) { is_suspect_ = is_suspect; }
 
   struct Report {
     std::vector<std::string> tables;  // empty: no known damage
@@ -47,6 +50,7 @@ class Damage {
 
  private:
   std::atomic<bool> is_known_{false};
+  std::atomic<bool> is_suspect_{false};
   Mutex mutex_;
   std::vector<std::string> tables_ GUARDED_BY(mutex_);
   std::uint64_t replaced_before_ GUARDED_BY(mutex_) = 0;

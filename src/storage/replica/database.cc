@@ -64,10 +64,9 @@ void Database::write_first(Bytes request, WriteGate::Hold hold,
 }
 
 bool Database::refuses(const Bytes& batch, WriteCallback& callback) {
+  const Status why = parts_.member.has_data();
   // Other nodes do not take writes anyway, and their callers look for the leader.
-  if (batch.empty() || !parts_.view.awaits_backup() || !parts_.view.leads().ok()) return false;
-  const Status why = parts_.view.has_data();
-  if (why.ok()) return false;
+  if (why.ok() || batch.empty() || !parts_.view.leads().ok()) return false;
   callback.failed(why);
   return true;
 }
@@ -83,7 +82,8 @@ void Database::confirm(raft::Index index, std::unique_ptr<WriteCallback> callbac
 
 void Database::query(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
   // The empty database would look like a new one.
-  if (const Status status = parts_.view.has_data(); !status.ok()) return sink->finished(status, {});
+  if (const Status status = parts_.member.has_data(); !status.ok())
+    return sink->finished(status, {});
   if (query.level != execution::Level::kNone && parts_.member.is_damaged()) {
     return sink->finished({Code::kUnavailable, "the database of this node is being replaced"}, {});
   }

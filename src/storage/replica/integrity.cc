@@ -15,6 +15,11 @@ void Integrity::replace_damaged(std::vector<std::string> tables) {
   parts_.damage.found(std::move(tables), parts_.snapshotter.counters().exchanged);
 }
 
+void Integrity::replace_suspect() {
+  log("store", "this node replaces its database, which another program may have changed");
+  parts_.damage.found({"*"}, parts_.snapshotter.counters().exchanged);
+}
+
 void Integrity::repair() {
   if (!parts_.damage.is_known()) return;
   if (parts_.damage.is_over(parts_.snapshotter.counters().exchanged)) {

@@ -47,6 +47,10 @@ class Integrity {
   // this node. As a follower it requests a snapshot that replaces all its data, and serves only
   // reads of level none until then.
   void replace_damaged(std::vector<std::string> tables);
+  [[nodiscard]] bool awaits_replacement() const { return parts_.damage.is_known(); }
+  // The two ways in which a suspicion ends; see Damage.
+  void replace_suspect();
+  void trust() { parts_.damage.set_suspect(false); }
   // Requests a snapshot while the database is corrupt. The store calls this periodically.
   void repair();
 

@@ -104,6 +104,7 @@ class Store final : private Applier::Listener, private Proposer::Log {
     ChangeSink* changes = nullptr;
     sqlite::ChangeCapture::Options capture = {};  // with `changes`
     snapshot::Observer* observer = nullptr;       // may be null; must outlive the store
+    bool is_suspect = false;                      // see Damage
     // Compares the members' databases; null: no scrubs.
     MaintenanceTarget::Work scrub;
     // Whether a node with an empty directory founds a cluster of its own. If not, it waits for

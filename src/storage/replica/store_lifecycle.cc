@@ -88,6 +88,7 @@ Status Store::start() {
     lock_.emplace(std::move(*lock));
   }
   RETURN_IF_ERROR(clear_scratch());
+  damage_.set_suspect(options_.is_suspect);
   gauge_.emplace(files_, paths_, clock_,
                  ResourceGauge::Options{options_.write_timeout, options_.memory_bytes,
                                         options_.changes != nullptr});

@@ -44,6 +44,9 @@ struct DatabaseFiles {
   [[nodiscard]] std::string queue() const { return directory + "/queue"; }
   // The highest sequence number of queued writes.
   [[nodiscard]] std::string queue_numbers() const { return directory + "/queue-numbers"; }
+  // The original rqlite has its log in a file of this name, and empties the database if there is
+  // none. A directory of this name makes it exit.
+  [[nodiscard]] std::string log_of_rqlite() const { return directory + "/raft.db"; }
   [[nodiscard]] std::string lock() const { return directory + "/lock"; }
   [[nodiscard]] std::string raft() const { return directory + "/raft"; }
   [[nodiscard]] std::string log() const { return directory + "/raft/log"; }
@@ -58,6 +61,12 @@ struct DatabaseFiles {
   [[nodiscard]] std::string backup_origins() const { return directory + "/raft/backup-origins"; }
   // The automatic backup that a copy of this cluster has made, which must not be replaced.
   [[nodiscard]] std::string backup_forks() const { return directory + "/raft/backup-forks"; }
+  // The cluster from which this one was recovered, and the last entry that it has of that one.
+  [[nodiscard]] std::string recovered_from() const { return directory + "/raft/recovered-from"; }
+  // A mark that a later cluster has all writes of this one, through the storage of the backups.
+  [[nodiscard]] std::string handed_over() const { return directory + "/raft/handed-over"; }
+  // A mark that another program may have changed the database.
+  [[nodiscard]] std::string suspect() const { return directory + "/raft/suspect"; }
   // What this node has promised to the nodes with which it founds a cluster.
   [[nodiscard]] std::string founding() const { return directory + "/raft/founding"; }
   // The id of the cluster that this node has bootstrapped, with a release that has history.

@@ -38,15 +38,6 @@ void disarm_other_programs(FileSystem& files, const DatabaseFiles& paths) {
 // the record was written.
 bool has_entries(const SnapshotRecord& record) { return record.index > raft::Index(1); }
 
-// Others may have changed the main file since the last snapshot, which the log knows nothing about.
-void warn_of_change(const DatabaseFiles& paths) {
-  warn(
-      "snapshot",
-      "{} was written to after this node's last snapshot. If another program did that, this node's "
-      "data may differ from that of other members; POST /scrub compares and repairs it",
-      paths.main());
-}
-
 Status remove_wal(FileSystem& files, const DatabaseFiles& paths) {
   RETURN_IF_ERROR(files.remove(paths.kept_wal()));
   RETURN_IF_ERROR(files.remove(paths.wal()));
@@ -167,7 +158,6 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
   std::optional<SnapshotRecord> record = decode_snapshot_record(slot.value());
   if (!record) return damaged(paths.snapshot() + " cannot be read");
   disarm_other_programs(files, paths);
-  if (is_changed_outside(files, paths, *record)) warn_of_change(paths);
   const bool has_real_files = base_vfs == nullptr;
   const bool keeps_main = record->phase == SnapshotRecord::Phase::kComplete && has_entries(*record);
   const bool keeps_wal = has_real_files && keeps_main && reset_wal(paths);

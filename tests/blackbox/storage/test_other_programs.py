@@ -2,6 +2,7 @@
 close it, no write is lost or doubled."""
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -245,3 +246,12 @@ def test_changed_database_of_stopped_node_is_logged_at_its_start(node):
     program.close()
     node.start()
     node.await_log("was written to after this node's last snapshot")
+
+
+def test_directory_in_the_place_of_the_log_of_rqlite_keeps_only_that_out(node):
+    node.stop()
+    assert (node.data / "raft.db").is_dir()
+    shutil.rmtree(node.data / "raft")
+    for path in node.data.glob("db.sqlite*"):
+        path.unlink()
+    node.start()

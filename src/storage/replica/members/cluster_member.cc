@@ -17,6 +17,13 @@ namespace rqlite::replica {
 
 raft::RaftId ClusterMember::leader_id() { return parts_.consensus.status().leader; }
 
+Status ClusterMember::has_data() {
+  if (!is_suspect()) return parts_.view.has_data();
+  return {
+      Code::kUnavailable,
+      "another program may have changed this node's database, so it waits for the other members"};
+}
+
 std::string ClusterMember::node_id() {
   const Membership members = membership();
   const Membership::Entry* self = members.find(raft_id_);

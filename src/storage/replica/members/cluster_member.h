@@ -82,12 +82,14 @@ class ClusterMember {
   [[nodiscard]] bool is_ready() {
     return !parts_.view.awaits_backup() && parts_.view.is_ready(parts_.applied.value());
   }
-  // Ok, or why there is no data yet: the cluster awaits the backup that it begins with.
-  [[nodiscard]] Status has_data() { return parts_.view.has_data(); }
+  // Ok, or why there is no data yet: the cluster awaits the backup that it begins with, or this
+  // node's database is a suspect.
+  [[nodiscard]] Status has_data();
   // Whether this node still has to become a member and catch up.
   [[nodiscard]] bool is_joining() const { return parts_.view.is_joining(); }
-  // Whether a scrub found that this node's database differs, and it is not replaced yet.
-  [[nodiscard]] bool is_damaged() const { return parts_.damage.is_known(); }
+  // Whether this node's database differs from those of the others, or may differ.
+  [[nodiscard]] bool is_damaged() const { return parts_.damage.is_known() || is_suspect(); }
+  [[nodiscard]] bool is_suspect() const { return parts_.damage.is_suspect(); }
 
   // On the leader, changes the members, one change at a time. `done` is called on a store thread:
   // ok once the change is applied here; kUnknown if it may still happen. The change waits for a

@@ -159,6 +159,7 @@ Result<bool> make_fresh_start(FileSystem& files, const snapshot::DatabaseFiles& 
     RETURN_IF_ERROR(files.remove(paths.shm()));
     RETURN_IF_ERROR(files.remove_all(paths.set_aside()));
     RETURN_IF_ERROR(files.remove_all(paths.raft()));
+    RETURN_IF_ERROR(files.remove_all(paths.log_of_rqlite()));
     RETURN_IF_ERROR(files.sync_directory(paths.directory));
     RETURN_IF_ERROR(files.remove(paths.fresh_start()));
     return files.sync_directory(paths.directory);
