@@ -17,7 +17,7 @@ Status restore_from_node(history::Source& source, const history::Catalog& catalo
   const Result<history::Point> point =
       catalog.resolve(options.target.value_or(history::Target{WallTime::max()}));
   if (!point.ok()) return point.error();
-  const Result<std::unique_ptr<Workspace>> workspace = Workspace::create(options);
+  const Result<std::unique_ptr<Workspace>> workspace = Workspace::create(options, options.inexact);
   if (!workspace.ok()) return workspace.error();
   const std::string path = (*workspace)->database();
   auto state =

@@ -233,7 +233,8 @@ Status run_on_storage(const Options& options, history::Progress& progress, Scree
   if (options.command == Options::Command::kList) {
     return options.lists_backups ? commands.list_backups() : commands.list_writes();
   }
-  const Result<std::unique_ptr<Workspace>> workspace = Workspace::create(options);
+  const Result<std::unique_ptr<Workspace>> workspace =
+      Workspace::create(options, options.inexact || config->inexact);
   if (!workspace.ok()) return workspace.error();
   if (options.command == Options::Command::kVerify) return commands.verify(*config, **workspace);
   return commands.restore(*config, **workspace);

@@ -37,7 +37,7 @@ Result<std::string> absolute_path(const std::string& path) {
   return absolute.string();
 }
 
-Result<std::unique_ptr<Workspace>> Workspace::create(const Options& options) {
+Result<std::unique_ptr<Workspace>> Workspace::create(const Options& options, bool is_inexact) {
   const bool has_output = !options.output.empty();
   std::string temporary = process_environment()("TMPDIR").value_or("");
   if (temporary.empty()) temporary = "/var/tmp";
@@ -58,7 +58,7 @@ Result<std::unique_ptr<Workspace>> Workspace::create(const Options& options) {
   const sqlite::ConnectionSettings connection{.extensions = *extensions};
   const Result<history::Engine> engine = history::Engine::of(kRelease, connection, files);
   if (!engine.ok()) return engine.error();
-  made->replay_ = {connection, *engine, options.inexact};
+  made->replay_ = {connection, *engine, is_inexact};
   return made;
 }
 

@@ -15,7 +15,7 @@ namespace rqlite::history_tool {
 class Workspace {
  public:
   // Fails if the output exists.
-  static Result<std::unique_ptr<Workspace>> create(const Options& options);
+  static Result<std::unique_ptr<Workspace>> create(const Options& options, bool is_inexact);
   ~Workspace();
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;

@@ -49,7 +49,10 @@ Status check_free_space(const ReplayTarget& target) {
 
 Result<Replayed> replay_on(const history::Base& base, const Reader& reader, const Plan& plan,
                            const ReplayTarget& target) {
-  const auto opened = history::Replayer::open(target.path, base, target.options);
+  const auto opened = history::Replayer::open(
+      target.path, base,
+      target.options.inexact ? target.options
+                             : target.options.without_added_extensions(base.engine));
   if (!opened.ok()) return opened.error();
   history::Replayer& replayer = **opened;
   const history::Point until = plan.goal.point.value_or(history::Replayer::kNoEnd);

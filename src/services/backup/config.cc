@@ -183,6 +183,7 @@ Result<RestoreConfig> parse_restore(BytesView json, bool is_offline) {
   RETURN_IF_ERROR(envelope->object.read("continue_on_failure", config.continue_on_failure));
   RETURN_IF_ERROR(envelope->object.read("continue_if_missing", config.continue_if_missing));
   RETURN_IF_ERROR(envelope->object.read("timestamp", config.timestamp));
+  RETURN_IF_ERROR(envelope->object.read("inexact", config.inexact));
   RETURN_IF_ERROR(envelope->object.read("time", time));
   if (time == "latest") {
     config.time = WallTime::max();
@@ -305,7 +306,7 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   if (!place.ok()) return place.error();
   config.place = std::move(*place);
   // The file may serve -auto-restore, too.
-  object.allow({"timeout", "continue_on_failure", "continue_if_missing", "time"});
+  object.allow({"timeout", "continue_on_failure", "continue_if_missing", "time", "inexact"});
   object.warn_of_unknown_keys("-auto-backup");
   return config;
 }

@@ -92,6 +92,12 @@ struct RestoreConfig {
   // Whether the writes that are archived after the backup are replayed.
   enum class History { kIfListed, kOn, kOff };
   History history = History::kIfListed;
+  bool inexact = false;  // see history::Replayer
+
+  // Whether it asks for the newest backup, and all writes after that.
+  [[nodiscard]] bool takes_all() const {
+    return (time ? *time == WallTime::max() : timestamp) && history != History::kOff;
+  }
 
   static Result<RestoreConfig> parse(BytesView json);
 };

@@ -30,6 +30,20 @@ std::string describe_effect(const execution::RequestEffect& effect) {
 
 }  // namespace
 
+Replayer::Options Replayer::Options::without_added_extensions(const Engine& recorded) const {
+  Options fewer = *this;
+  fewer.engine.extensions.clear();
+  fewer.connection.extensions.clear();
+  for (std::size_t i = 0; i < engine.extensions.size(); i++) {
+    const std::string hash = engine.extensions[i].substr(0, engine.extensions[i].find(' '));
+    const auto is_same = [&](const std::string& each) { return each.starts_with(hash); };
+    if (std::ranges::none_of(recorded.extensions, is_same)) continue;
+    fewer.engine.extensions.push_back(engine.extensions[i]);
+    fewer.connection.extensions.push_back(connection.extensions.at(i));
+  }
+  return fewer.engine.can_replay(recorded).ok() ? fewer : *this;
+}
+
 Replayer::Replayer(const Base& base, Options options)
     : options_(std::move(options)),
       point_{base.index + 1, 0},

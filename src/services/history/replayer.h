@@ -34,6 +34,9 @@ class Replayer {
     Engine engine = {};  // of this process
     // Goes on in both cases of kInvalid, and logs the first writes whose effect differs.
     bool inexact = false;
+
+    // An extension that `recorded` lacks could replace a function that its writes have used.
+    [[nodiscard]] Options without_added_extensions(const Engine& recorded) const;
   };
 
   static Result<std::unique_ptr<Replayer>> open(const std::string& path, const Base& base,

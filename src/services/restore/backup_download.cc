@@ -19,9 +19,7 @@ namespace {
 
 backup::Origin origin_of(const backup::RestoreConfig& config, const archive::Plan& plan,
                          const backup::Version& last_backup) {
-  const bool takes_all = (config.time ? *config.time == WallTime::max() : config.timestamp) &&
-                         config.history != backup::RestoreConfig::History::kOff;
-  if (!takes_all) return {last_backup};
+  if (!config.takes_all()) return {last_backup};
   return {last_backup, plan.base ? backup::Version{plan.end(), plan.base->cluster} : last_backup};
 }
 
@@ -128,10 +126,13 @@ Status BackupDownload::check_keys_and_engine(const archive::Reader& reader) {
   if (!plan.ok() || !plan->base) return {};
   const Result<archive::BaseContent> base = read_base_content(reader, *plan);
   if (!base.ok()) return base.error().code() == Code::kInvalid ? base.error() : Status();
+  if (config_.inexact) return {};
   // Even without archived writes, because the cluster before may still add some.
   const Result<history::Engine> engine =
       history::Engine::of(context_.release, context_.connection, context_.files);
-  return engine.ok() ? engine->can_replay(base->start.engine) : engine.error();
+  if (!engine.ok()) return engine.error();
+  const history::Replayer::Options options{context_.connection, *engine};
+  return options.without_added_extensions(base->start.engine).engine.can_replay(base->start.engine);
 }
 
 Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan& plan,
@@ -141,7 +142,7 @@ Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan
       history::Engine::of(context_.release, connection, context_.files);
   if (!engine.ok()) return engine.error();
   const Result<archive::Replayed> done =
-      archive::replay(reader, plan, {context_.files, path, {connection, *engine}});
+      archive::replay(reader, plan, {context_.files, path, {connection, *engine, config_.inexact}});
   if (!done.ok()) return done.error();
   is_verified_ = true;
   log("downloader", "{}", done->text(plan));
