@@ -75,8 +75,8 @@ sigset_t block_hangup_too(sigset_t signals, const Options& options) {
 }
 
 // Tells the service manager when the node is ready. Checks the credentials file every second, and
-// at once on SIGHUP. Returns false if the node has to start again: to join its old cluster, or with
-// another release.
+// at once on SIGHUP. Returns false if the node has to start again: to join its old cluster, after
+// a failed deployment, or with another release.
 bool serve_until_stop(Node& node, const sigset_t& signals,
                       const std::function<bool()>& stop_is_wanted) {
   constexpr timespec kBetweenLooks{1, 0};
@@ -101,7 +101,7 @@ bool serve_until_stop(Node& node, const sigset_t& signals,
     looked_at = clock.now();
     node.look_at_users_file(number == SIGHUP);
     if (number == SIGHUP) node.reload_jobs();
-    if (node.has_old_cluster(stop_is_wanted)) break;
+    if (node.has_old_cluster(stop_is_wanted) || node.resumes_after_handover()) break;
   }
   return false;
 }

@@ -14,6 +14,7 @@
 #include "cluster/port/cluster.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
+#include "common/base/pause.h"
 #include "common/base/random.h"
 #include "common/json/json_tree.h"
 #include "rqlited/flags/node_options.h"
@@ -187,8 +188,8 @@ void Node::export_metrics() {
 }
 
 void Node::finish_start() {
-  forget_put_away();
   restore_.start();
+  forget_put_away();
   teardown_.add(Phase::kServices, [this] { restore_.stop(); });
   say_ready(options_, tls_ != nullptr, store_->member());
   jobs_.start(*store_, services_->requests);
@@ -404,18 +405,20 @@ Status Node::put_away_if_removed() {
   const snapshot::DatabaseFiles paths(options_.data_directory);
   const Result<bool> removed = replica::make_fresh_start(posix_file_system(), paths);
   if (!removed.ok()) return removed.error();
-  if (*removed) {
-    log("store", "the data from before this node was removed from its cluster is now in {}",
-        paths.put_away());
-  }
-  const Result<bool> waits = replica::has_put_away(posix_file_system(), paths);
-  if (!waits.ok()) return waits.error();
-  waits_after_removal_ = *waits;
+  const Result<bool> has_old = replica::has_put_away(posix_file_system(), paths);
+  if (!has_old.ok()) return has_old.error();
+  const bool restores = replica::has_handed_over(posix_file_system(), paths.put_away());
+  waits_after_removal_ = *has_old && !restores;
+  if (!*removed) return {};
+  log("store", "the data from before this node {} is now in {}",
+      restores ? "handed over" : "was removed from its cluster", paths.put_away());
+  // The other members decide the same within two polls. This node must not join them again.
+  if (restores && !options_.is_alone()) (void)Pause(clock_).sleep(3s);
   return {};
 }
 
 void Node::forget_put_away() {
-  if (!waits_after_removal_ || store_->member().waits()) return;
+  if (store_->member().waits() || store_->view().awaits_backup()) return;
   const Result<std::string> kept =
       replica::forget_put_away(posix_file_system(), store_->paths(), store_->member().cluster_id());
   if (!kept.ok()) {
@@ -650,7 +653,8 @@ Status Node::open_to_all() {
     return !queue_->is_idle() || store_->database().applied_index() < queue_->applied_index();
   };
   restore_.open({*store_, history_.recorder(), [this](bool has) { cluster_->set_has_backup(has); },
-                 refuse_writes, has_queued_writes});
+                 refuse_writes, has_queued_writes,
+                 [this] { return queue_->report().dead_letters; }});
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber, history, services_->live_queries});
   return {};
@@ -704,6 +708,19 @@ ReadinessWait::State Node::readiness() {
 bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {
   return second_cluster_.look(options_, *cluster_, *store_, *queue_, stop_is_wanted) ==
          SecondCluster::State::kBack;
+}
+
+bool Node::resumes_after_handover() {
+  if (!restore_.is_abandoned()) return false;
+  FileSystem& files = posix_file_system();
+  Status status = files.replace_file(store_->paths().handed_over(), {});
+  if (status.ok()) {
+    status =
+        replica::decide_fresh_start(files, store_->paths(), store_->member().cluster_id()).status();
+  }
+  warn("rqlited", "the cluster that took over is gone, so this node restores the backups{}",
+       status.ok() ? "" : ". That fails: " + status.text());
+  return status.ok();
 }
 
 }  // namespace rqlite::rqlited

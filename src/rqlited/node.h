@@ -86,6 +86,10 @@ class Node final : private Drain::Node {
   // it and start a new Node, which joins that cluster. Call this often; blocks for seconds at most.
   bool has_old_cluster(const std::function<bool()>& stop_is_wanted);
 
+  // Whether the deployment that took over from this node has failed. Then stop it and start a new
+  // Node, which restores the storage. Call this often.
+  bool resumes_after_handover();
+
   // Finishes the accepted work (drain.h), and ends all threads (teardown.h). `leaves`: first
   // removes this node from its cluster, if the options say so. Returns false if a queued request
   // may be lost, the archive lacks writes, or the node could not leave. A second call does nothing.

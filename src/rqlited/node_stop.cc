@@ -38,10 +38,11 @@ bool Node::stop(const Drain::Options& options, bool completes_archive) {
   Pause sleeper(clock_);
   // Without a queue, the node has accepted no request.
   const bool is_complete = !queue_ || Drain(*this, archive, clock_, sleeper, options).run();
-  restore_.end_handover(is_complete, has_cluster_);  // before the services that it uses
+  // Before the services that it uses.
+  const bool has_left_nothing = restore_.end_handover(is_complete, has_cluster_);
   teardown_.run();
   exported_.send_last();
-  return is_complete;
+  return is_complete && has_left_nothing;
 }
 
 bool Node::leads() { return store_->member().is_leader(); }

@@ -1,6 +1,7 @@
 """Containers without a disk replace each other under load, with the manual's configuration.
 
-The storage is SeaweedFS if WEED names its program. DEPLOYMENTS and OUTAGE_SECONDS set the size."""
+The storage is SeaweedFS if WEED names its program. DEPLOYMENTS, FAILED_DEPLOYMENTS and OUTAGE_SECONDS set
+the size."""
 
 import itertools
 import json
@@ -26,6 +27,7 @@ from writers import INSERT, TABLE
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", "10"))
+FAILED_DEPLOYMENTS = int(os.environ.get("FAILED_DEPLOYMENTS", "2"))
 OUTAGE_SECONDS = int(os.environ.get("OUTAGE_SECONDS", "15"))
 SECTION = (ROOT / "docs/operations/restore.md").read_text().split("## A container without a disk")[1]
 SETTINGS = json.loads(re.search(r"```json\n(.*?)```", SECTION, re.S)[1])
@@ -58,7 +60,7 @@ def container(home, storage):
     yield make
     for node in made:
         node.kill()
-    for node in made[-4:]:
+    for node in made[-6:]:
         print(node.whole_log()[-4000:])
 
 
@@ -161,23 +163,65 @@ def test_overlapping_deployments_lose_no_acknowledged_write(container):
     application.check(last, kills)
 
 
-def test_cluster_of_three_hands_over_the_queues_of_all_members(container):
-    def start_cluster():
-        nodes = [container() for _ in range(3)]
-        for node in nodes:
-            node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes),
-                           "-write-queue-timeout", "500ms")
-        launch(nodes)
-        for node in nodes:
-            eventually(node.is_ready, within=60)
-        return nodes
+def test_writes_resume_after_a_new_container_has_died(container):
+    seed = new_seed()
+    print("seed", seed)
+    chance = random.Random(seed)
+    old = container()
+    old.start()
+    old.client.must(TABLE)
+    pauses = []
+    with Application([old]) as application:
+        for _ in range(FAILED_DEPLOYMENTS):
+            new, began = container(), time.monotonic()
+            new.launch()
+            time.sleep(chance.choice([0.1, 1, 2]) * chance.random())
+            new.signal(chance.choice([signal.SIGKILL, signal.SIGKILL, signal.SIGTERM]))
+            new.wait()
+            time.sleep(2)  # until the old one has seen the owner
+            application.await_writes()
+            pauses.append(round(application.longest_pause(began), 1))
+    print("pauses in seconds:", pauses, "; acknowledged:", len(application.acknowledged))
+    assert old.stop() == 0
+    last = container()
+    last.start()
+    application.check(last)
 
-    old = start_cluster()
+
+def start_cluster(container):
+    nodes = [container() for _ in range(3)]
+    for node in nodes:
+        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes),
+                       "-write-queue-timeout", "500ms")
+    launch(nodes)
+    for node in nodes:
+        eventually(node.is_ready, within=60)
+    return nodes
+
+
+def test_cluster_of_three_resumes_after_its_successor_has_died(container):
+    old = start_cluster(container)
+    old[0].client.must(TABLE)
+    with Application(old) as application:
+        application.await_writes()
+        for node in start_cluster(container):
+            node.kill()
+        for node in old:
+            eventually(node.is_ready, within=60)
+        application.await_writes()
+    for node in old:
+        node.client.queue([], "wait")
+    application.check(old[0])
+    assert len(old[0].client.send("GET", "/nodes").json) == 3
+
+
+def test_cluster_of_three_hands_over_the_queues_of_all_members(container):
+    old = start_cluster(container)
     old[0].client.must(TABLE)
     with Application(old) as application:
         for _ in range(2):
             application.await_writes()
-            new = start_cluster()
+            new = start_cluster(container)
             assert all(map(has_handed_over, old))
             application.nodes = new
             for node in old:

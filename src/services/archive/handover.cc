@@ -14,12 +14,19 @@ namespace rqlite::archive {
 namespace {
 
 constexpr const char* kOwnerName = "owner";
+// A slow response must not hide a handover. After a slower one, the next read gets twice its time.
+constexpr Nanos kReadTimeout = std::chrono::seconds(2);
 constexpr Nanos kListMarkersEvery = std::chrono::milliseconds(200);
 // Two new clusters may write the owner at once, and a service may then refuse one of them.
 constexpr int kRefusalsMax = 3;
 
 bool is_temporary(const Status& error) {
   return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
+}
+
+// Both names lack the folder.
+std::string heartbeat_of(const std::string& marker) {
+  return "." + marker.substr(0, marker.rfind('_'));
 }
 
 }  // namespace
@@ -29,31 +36,45 @@ Handover::Handover(const Bucket& bucket, Names names, const Clock& clock)
       backup_name_(bucket.name()),
       folder_(bucket.root() + bucket.prefix_of("handover") + "nodes/"),
       names_(std::move(names)),
-      clock_(clock) {}
+      clock_(clock),
+      read_timeout_(kReadTimeout) {}
 
 std::string Handover::marker(std::uint64_t beat) const {
-  return fmt::format("{}{}_{}_{}", folder_, names_.cluster, names_.member, beat);
+  return fmt::format("{}_{}_{}", names_.cluster, names_.member, beat);
 }
 
 Status Handover::put_marker() {
-  const Status status = storage_.put_object(marker(beat_), "This node may have new writes.\n");
+  Status status = keep_heartbeat(true);
+  if (status.ok())
+    status = storage_.put_object(folder_ + marker(beat_), "This node may have new writes.\n");
   has_marker_ = status.ok();
+  is_exposed_ |= !has_marker_;
   return status;
 }
 
-Result<std::optional<Handover::OwnerObject>> Handover::read_owner() {
+Result<std::optional<std::string>> Handover::read(const std::string& name) {
   std::string text;
   const auto take = [&](BytesView piece) {
     text += piece;
     return Status();
   };
-  if (const Status read = storage_.get(folder_ + kOwnerName, take, Nanos::zero()); !read.ok()) {
-    if (is_temporary(read)) return read;
-    // Only a listing proves that it is missing.
-    const Result<std::vector<std::string>> names = storage_.list_in(folder_, {kOwnerName});
-    if (!names.ok() || !names->empty()) return names.ok() ? read : names.error();
-    return std::optional<OwnerObject>();
-  }
+  const TimePoint began = clock_.now();
+  const Status got = storage_.get(folder_ + name, take, read_timeout_);
+  const Nanos took = clock_.now() - began;
+  read_timeout_ = std::clamp<Nanos>(2 * took, kReadTimeout, std::chrono::minutes(1));
+  if (got.ok()) return std::optional(text);
+  if (is_temporary(got)) return got;
+  // Only a listing proves that it is missing.
+  const Result<std::vector<std::string>> names = storage_.list_in(folder_, {name});
+  if (!names.ok() || !names->empty()) return names.ok() ? got : names.error();
+  return std::optional<std::string>();
+}
+
+Result<std::optional<Handover::OwnerObject>> Handover::read_owner() {
+  const Result<std::optional<std::string>> object = read(kOwnerName);
+  if (!object.ok()) return object.error();
+  if (!*object) return std::optional<OwnerObject>();
+  const std::string& text = **object;
   const std::size_t space = std::min(text.find(' '), text.size());
   return std::optional(
       OwnerObject{text.substr(0, space), std::string(trimmed(text.substr(space)))});
@@ -75,6 +96,18 @@ Status Handover::claim() {
   }
   RETURN_IF_ERROR(put_marker());
   return write_owner();
+}
+
+Status Handover::keep_heartbeat(bool is_new) {
+  if (clock_.now() < next_heartbeat_) return {};
+  const std::string name = folder_ + heartbeat_of(marker(0));
+  const Status status =
+      is_new ? storage_.replace_object(
+                   name, fmt::format("{}\n", clock_.wall_now().time_since_epoch().count()))
+             : storage_.remove(name);
+  if (status.ok() || (!is_new && !is_temporary(status)))
+    next_heartbeat_ = is_new ? later(clock_.now(), kBeatEvery) : TimePoint::max();
+  return status;
 }
 
 Status Handover::claim_if_backups_are_own() {
@@ -111,6 +144,7 @@ Status Handover::take(Sleeper& sleeper, Nanos timeout) {
   std::vector<std::string> seen;
   TimePoint dead_at;
   while (true) {
+    (void)keep_heartbeat(true);  // the listing has the same error
     const Result<std::vector<std::string>> markers = awaited_markers();
     if (!markers.ok() && retries(markers.error())) {
       dead_at = later(clock_.now(), kDeadAfter);  // the old nodes may share the outage
@@ -120,26 +154,34 @@ Status Handover::take(Sleeper& sleeper, Nanos timeout) {
     if (seen.empty()) log("downloader", "waiting until the cluster before has archived its writes");
     if (!std::ranges::includes(seen, *markers)) dead_at = later(clock_.now(), kDeadAfter);
     seen = *markers;
-    if (clock_.now() >= dead_at) break;
-    if (clock_.now() >= deadline || !sleeper.sleep(kListMarkersEvery)) {
+    if (clock_.now() >= dead_at) {
+      warn("downloader",
+           "the cluster before has not handed over within {}, so it has probably crashed. Its last "
+           "writes may be missing",
+           format_duration(kDeadAfter));
+      for (const std::string& name : seen) {
+        RETURN_IF_ERROR(storage_.remove(folder_ + name));
+        (void)storage_.remove(folder_ + heartbeat_of(name));  // it may have none
+      }
+      // The next listing shows a node that has changed its marker just now.
+      dead_at = later(clock_.now(), kDeadAfter);
+    } else if (clock_.now() >= deadline || !sleeper.sleep(kListMarkersEvery)) {
       return {Code::kDeadline, "the cluster before is still archiving its writes"};
     }
   }
-  warn("downloader",
-       "the cluster before has not handed over within {}, so it has probably crashed. Its last "
-       "writes may be missing",
-       format_duration(kDeadAfter));
-  for (const std::string& name : seen) RETURN_IF_ERROR(storage_.remove(folder_ + name));
-  return {};
 }
 
 Status Handover::poll(Node& node) {
+  if (has_handed_over_) return watch_owner();
   if (has_ended_writes_) return hand_over(node);
   if (!has_marker_) RETURN_IF_ERROR(put_marker());
   const Result<std::optional<OwnerObject>> owner = read_owner();
   if (!owner.ok()) return owner.error();
   if (!*owner) return claim_if_backups_are_own();
-  if ((*owner)->cluster == names_.cluster) return {};
+  if ((*owner)->cluster == names_.cluster) {
+    is_exposed_ = false;
+    return {};
+  }
   if (std::ranges::count(names_.replaced, (*owner)->cluster) > 0) return write_owner();
   const std::string why = fmt::format(
       "the cluster {} has taken over the backups, so this node takes no more writes. Stop it, or "
@@ -148,24 +190,65 @@ Status Handover::poll(Node& node) {
   warn("uploader", "{}", why);
   node.end_writes(why);
   has_ended_writes_ = true;
+  has_missed_ = is_exposed_;
   return hand_over(node);
 }
 
 Status Handover::hand_over(Node& node) {
-  if (has_handed_over_) return {};
   if (const Status archived = node.archive_writes(later(clock_.now(), kBeatEvery));
       !archived.ok()) {
     // In this order, so that no listing misses the node.
-    RETURN_IF_ERROR(storage_.put_object(marker(beat_ + 1), "This node is handing over.\n"));
-    RETURN_IF_ERROR(storage_.remove(marker(beat_++)));
+    RETURN_IF_ERROR(
+        storage_.put_object(folder_ + marker(beat_ + 1), "This node is handing over.\n"));
+    RETURN_IF_ERROR(remove_marker(beat_));
+    beat_++;
     return archived;
   }
   RETURN_IF_ERROR(leave());
   has_handed_over_ = true;
-  log("uploader", "handed over: all writes of this node are archived");
+  log("uploader", "handed over{}: all writes of this node are archived",
+      has_missed_ ? " too late" : "");
   return {};
 }
 
-Status Handover::leave() { return has_handed_over_ ? Status() : storage_.remove(marker(beat_)); }
+Status Handover::leave() {
+  if (has_handed_over_) return {};
+  RETURN_IF_ERROR(remove_marker(beat_));
+  if (next_heartbeat_ != TimePoint::max()) next_heartbeat_ = {};
+  (void)keep_heartbeat(false);  // without its marker, it means nothing
+  return {};
+}
+
+Status Handover::remove_marker(std::uint64_t beat) {
+  const std::string name = marker(beat);
+  const Result<std::vector<std::string>> names = storage_.list_in(folder_, {name});
+  if (!names.ok()) return names.error();
+  if (std::ranges::count(*names, name) > 0) return storage_.remove(folder_ + name);
+  const Result<std::optional<OwnerObject>> owner = read_owner();
+  has_missed_ |= !owner.ok() || (*owner && (*owner)->cluster != names_.cluster);
+  return {};
+}
+
+Status Handover::watch_owner() {
+  // After an error, the time begins again: the owner may share the outage.
+  const TimePoint seen_at = std::exchange(owner_seen_at_, std::nullopt).value_or(clock_.now());
+  const Result<std::optional<OwnerObject>> owner = read_owner();
+  if (!owner.ok() || !*owner) return owner.status();
+  const Result<std::vector<std::string>> markers =
+      storage_.list_in(folder_, {(*owner)->cluster + "_"});
+  if (!markers.ok()) return markers.error();
+  bool is_alive = false;
+  std::string heartbeats;
+  for (const std::string& each : *markers) {
+    const Result<std::optional<std::string>> heartbeat = read(heartbeat_of(each));
+    if (!heartbeat.ok()) return heartbeat.error();
+    is_alive |= !*heartbeat;
+    heartbeats += heartbeat->value_or("");
+  }
+  is_alive |= std::exchange(owners_heartbeats_, heartbeats) != heartbeats && !markers->empty();
+  owner_seen_at_ = is_alive ? clock_.now() : seen_at;
+  is_abandoned_ = clock_.now() - *owner_seen_at_ >= kDeadAfter;
+  return {};
+}
 
 }  // namespace rqlite::archive

@@ -19,6 +19,7 @@ namespace rqlite::archive {
 //
 //   owner                      "<cluster> <database>"
 //   <cluster>_<member>_<beat>  the marker of a node that may have writes which are not archived
+//   .<cluster>_<member>        changes while a new node is alive; earlier releases ignore it
 //
 // A node stores its marker, and then reads the owner. A new cluster stores the owner, and then
 // lists the markers. So either the node sees the new owner, or the new cluster sees the node, and
@@ -30,6 +31,9 @@ namespace rqlite::archive {
 // A node that cannot reach the storage keeps taking writes. If a new cluster gives up on it, the
 // archive forks (branches.h).
 //
+// A node that has handed over watches the owner. That cluster is gone if the heartbeats of all its
+// markers stand still. A node without a heartbeat has run for long, or runs an earlier release.
+//
 // Has no thread; not thread-safe. Calls block.
 class Handover {
  public:
@@ -37,7 +41,7 @@ class Handover {
   static constexpr Nanos kPollEvery = std::chrono::seconds(1);
   // A node counts as dead if its marker has not changed for so long.
   static constexpr Nanos kDeadAfter = std::chrono::seconds(10);
-  // A node that is handing over changes its marker this often.
+  // A node that is handing over changes its marker this often, and a new one its heartbeat.
   static constexpr Nanos kBeatEvery = std::chrono::seconds(3);
 
   class Node {
@@ -67,14 +71,24 @@ class Handover {
   // Reads the owner. If that is another cluster, hands over. After an error, the next call goes on.
   Status poll(Node& node);
 
+  // Call this about as often as poll(), also during the restore. `is_new`: the cluster before may
+  // still be watching.
+  Status keep_heartbeat(bool is_new);
+
   // For a node that stops with all its writes archived: the next cluster need not wait.
   Status leave();
+
+  // Whether the next cluster has not waited for this node, and so may lack its last writes.
+  [[nodiscard]] bool has_missed() const { return has_missed_; }
+  // Whether this node has handed over, and the owner has been gone for kDeadAfter.
+  [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
 
  private:
   struct OwnerObject {
     std::string cluster;
     std::string database;
   };
+  Result<std::optional<std::string>> read(const std::string& name);
   Result<std::optional<OwnerObject>> read_owner();
   Status write_owner();
   Status claim();
@@ -84,6 +98,9 @@ class Handover {
   Result<std::vector<std::string>> awaited_markers();
   Status put_marker();
   Status hand_over(Node& node);
+  // Notes a missed handover if a new cluster has deleted the marker.
+  Status remove_marker(std::uint64_t beat);
+  Status watch_owner();
   [[nodiscard]] std::string marker(std::uint64_t beat) const;
 
   backup::Storage& storage_;
@@ -96,6 +113,13 @@ class Handover {
   bool has_marker_ = false;
   std::uint64_t beat_ = 0;
   bool has_handed_over_ = false;
+  bool is_exposed_ = false;  // it has taken writes without a marker since it last was the owner
+  bool has_missed_ = false;
+  Nanos read_timeout_;
+  TimePoint next_heartbeat_;
+  std::string owners_heartbeats_;
+  std::optional<TimePoint> owner_seen_at_;
+  bool is_abandoned_ = false;
 };
 
 }  // namespace rqlite::archive

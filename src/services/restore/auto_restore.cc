@@ -71,6 +71,11 @@ bool AutoRestore::has_archive_of_other_sqlite() const {
   return base.ok() && base->start.engine.sqlite != sqlite::library_source();
 }
 
+bool AutoRestore::restores_all_of(const HandoverService& handover) {
+  if (!is_wanted() || !context_.is_voter || (!config_ && !read_config().ok())) return false;
+  return handover.is_for(config_->place) && config_->takes_all() && !config_->continue_on_failure;
+}
+
 void AutoRestore::begin_download(const std::string& cluster) {
   log("rqlited", "auto-restore requested, initiating download");
   BackupDownload::TakeOver take_over;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <stop_token>
 #include <string>
@@ -48,6 +49,7 @@ struct OpenNode {
   std::function<void(const std::string& why)> refuse_writes;
   // Whether the node has accepted a queued write that it has not applied.
   std::function<bool()> has_queued_writes;
+  std::function<std::uint64_t()> dead_letters = [] { return 0; };
 };
 
 }  // namespace rqlite::restore

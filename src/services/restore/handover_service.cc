@@ -15,6 +15,8 @@ using archive::Handover;
 
 // How long a start or a stop waits for a storage that may be out of order.
 constexpr Nanos kHandoverCallTimeout = std::chrono::seconds(2);
+// From the time when the node has its data. By then a deployment has stopped the cluster before.
+constexpr Nanos kHeartbeatsFor = std::chrono::minutes(10);
 constexpr Nanos kLookAtNodeEvery = std::chrono::milliseconds(20);
 
 Handover::Names with_cluster(Handover::Names names, std::string cluster) {
@@ -65,49 +67,53 @@ void HandoverService::stop(bool is_archived) {
 void HandoverService::run() {
   bool has_parts = false;
   bool is_failing = false;
+  std::string taken_for;
   std::optional<bool> leaves;
   const auto is_stopping = [&] {
     has_parts = parts_.has_value();
+    taken_for = taken_for_;
     leaves = leaves_;
     return leaves.has_value();
   };
+  TimePoint restored_at = clock_.now();
   for (TimePoint next = clock_.now(); !pause_->wait(is_stopping, next) && !pause_->is_stopped();) {
     const TimePoint began = clock_.now();
-    const Status status = has_parts ? poll() : Status();
+    find_cluster(taken_for, has_parts);
+    const Status status = handover_ && has_parts ? handover_->poll(*this) : Status();
     if (!status.ok() && !is_failing && !pause_->is_stopped()) {
       warn("uploader", "cannot take part in a handover through {} yet: {}", place_, status.text());
     }
     is_failing = !status.ok();
     if (has_parts) pause_->change([this] { has_polled_ = true; });
-    next = later(began, handover_ ? Handover::kPollEvery : kLookAtNodeEvery);
+    if (!has_parts || parts_->node.store.view().awaits_backup()) restored_at = began;
+    if (handover_) {
+      // At worst, the cluster before takes over again, as any new one may.
+      (void)handover_->keep_heartbeat(began < restored_at + kHeartbeatsFor);
+      is_abandoned_ = handover_->is_abandoned();
+    }
+    next = later(began, handover_ && has_parts ? Handover::kPollEvery : kLookAtNodeEvery);
   }
-  std::string taken_for;
-  pause_->change([&] { taken_for = taken_for_; });
-  if (!handover_ && !taken_for.empty()) {
-    handover_.emplace(archive::Bucket(storage_.front(), name_), with_cluster(names_, taken_for),
-                      clock_);
-  }
+  find_cluster(taken_for, /*has_parts=*/false);
   // After a failure, the next cluster only waits longer.
   if (handover_ && leaves.value_or(false)) (void)handover_->leave();
   pause_->change([this] { has_ended_ = true; });
 }
 
-Status HandoverService::poll() {
-  if (!handover_) {
+void HandoverService::find_cluster(const std::string& taken_for, bool has_parts) {
+  if (handover_) return;
+  Handover::Names names = with_cluster(names_, taken_for);
+  if (taken_for.empty()) {
+    if (!has_parts || parts_->node.store.view().awaits_backup()) return;
     replica::Store& store = parts_->node.store;
-    std::string cluster;
-    pause_->change([&] { cluster = taken_for_; });
-    if (cluster.empty() && !store.view().awaits_backup()) cluster = store.member().cluster_id();
-    if (cluster.empty()) return {};
-    Handover::Names names = with_cluster(names_, cluster);
+    names.cluster = store.member().cluster_id();
+    if (names.cluster.empty()) return;
     for (const backup::Version& origin :
          backup::read_versions(context_.files, store.paths().backup_origins())) {
-      if (origin.index == 0)
-        names.replaced.push_back(origin.cluster);  // recovered with a peers file
+      // It was recovered with a peers file.
+      if (origin.index == 0) names.replaced.push_back(origin.cluster);
     }
-    handover_.emplace(archive::Bucket(storage_.front(), name_), std::move(names), clock_);
   }
-  return handover_->poll(*this);
+  handover_.emplace(archive::Bucket(storage_.front(), name_), std::move(names), clock_);
 }
 
 void HandoverService::end_writes(const std::string& why) {

@@ -20,7 +20,7 @@ namespace rqlite::restore {
 // Connects archive::Handover to a node, for the key "handover" of -auto-backup.
 //
 // Threads: its own, "handover". The main thread calls start() and stop(), that of the restore
-// take(), and any is_superseded().
+// take(), and any is_superseded() and is_abandoned().
 class HandoverService final : private archive::Handover::Node {
  public:
   // `names` lacks the cluster. `context` must outlive *this.
@@ -46,11 +46,14 @@ class HandoverService final : private archive::Handover::Node {
 
   // Whether another cluster has taken over.
   [[nodiscard]] bool is_superseded() const { return is_superseded_; }
+  // archive::Handover documents these. Ask has_missed() after stop().
+  [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
+  [[nodiscard]] bool has_missed() const { return handover_ && handover_->has_missed(); }
 
  private:
   void run();
-  // Does nothing until the node has a cluster that has claimed the storage or has its data.
-  Status poll();
+  // Sets `handover_` once the node has a cluster that has claimed the storage or has its data.
+  void find_cluster(const std::string& taken_for, bool has_parts);
   void end_writes(const std::string& why) override;
   Status archive_writes(TimePoint deadline) override;
 
@@ -62,6 +65,7 @@ class HandoverService final : private archive::Handover::Node {
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
   std::atomic<bool> is_superseded_{false};
+  std::atomic<bool> is_abandoned_{false};
 
   // Guarded by the lock of `pause_`.
   std::string taken_for_;  // the cluster for which take() has succeeded
@@ -70,7 +74,7 @@ class HandoverService final : private archive::Handover::Node {
   std::optional<bool> leaves_;  // set by stop()
   bool has_ended_ = false;
 
-  std::optional<archive::Handover> handover_;  // touched only by run()
+  std::optional<archive::Handover> handover_;  // touched only by run(), while that runs
   Thread thread_;
 };
 

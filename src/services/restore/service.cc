@@ -3,6 +3,9 @@
 #include <functional>
 #include <utility>
 
+#include "common/base/log.h"
+#include "storage/replica/store.h"
+
 namespace rqlite::restore {
 
 Service::Service(Context context) : context_(std::move(context)) {}
@@ -24,9 +27,29 @@ void Service::start() {
                  [this] { return handover_ && handover_->is_superseded(); });
 }
 
-void Service::end_handover(bool is_drained, bool had_cluster) {
+bool Service::is_abandoned() {
+  return handover_ && handover_->is_abandoned() && restore_.restores_all_of(*handover_);
+}
+
+bool Service::end_handover(bool is_drained, bool had_cluster) {
+  if (!handover_) return true;
   // A node that has served no client may still have writes of an earlier start.
-  if (handover_) handover_->stop(final_upload_ != nullptr ? is_drained : !had_cluster && !node_);
+  handover_->stop(final_upload_ != nullptr ? is_drained : !had_cluster && !node_);
+  if (!node_) return true;
+  if (handover_->has_missed()) {
+    warn("uploader",
+         "the next cluster has not waited for this node, and may lack its last writes. Get them "
+         "with rqlite-history restore -cluster {}",
+         node_->store.member().cluster_id());
+  }
+  const std::uint64_t letters = node_->dead_letters();
+  if (letters > 0) {
+    warn("uploader",
+         "no backup has the {} dead letters of this node, so keep {}. A node that starts with that "
+         "folder can resend them",
+         letters, node_->store.paths().queue());
+  }
+  return !handover_->has_missed() && letters == 0;
 }
 
 }  // namespace rqlite::restore

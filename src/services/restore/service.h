@@ -39,11 +39,16 @@ class Service {
   // Blocks until the cluster has its data or a stop is requested, and then begins the backups.
   void start();
 
+  // Whether the node should drop its data and restore again: it has handed over, its successor is
+  // gone, and its own -auto-restore would get all writes of both.
+  [[nodiscard]] bool is_abandoned();
+
   // Returns the archive that the stop must complete, or null if there is none.
   FinalUpload* begin_stop() { return final_upload_ = backups_.begin_stop(); }
   // Lets the next cluster go ahead at once if this node leaves no write behind. `is_drained`: the
-  // stop has finished its work. `had_cluster`: the data directory had one at the start.
-  void end_handover(bool is_drained, bool had_cluster);
+  // stop has finished its work. `had_cluster`: the data directory had one at the start. Returns
+  // false, and logs why, if the next cluster may lack writes that this node has acknowledged.
+  bool end_handover(bool is_drained, bool had_cluster);
   void stop() { backups_.stop(); }
 
   // See AutomaticBackups::archive_writes().

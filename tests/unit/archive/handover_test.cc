@@ -44,6 +44,16 @@ class HandoverTest : public ::testing::Test, private Sleeper {
     return status.ok() ? std::to_string(slept_ / 1s) : status.text();
   }
 
+  // Returns the seconds until `old` finds its successor gone, at most 60.
+  int abandoned_after(Container& old, const std::function<void()>& meanwhile = [] {}) {
+    int seconds = 0;
+    for (; seconds < 60 && !(old.poll().ok() && old.handover.is_abandoned()); seconds++) {
+      clock_.advance(1s);
+      meanwhile();
+    }
+    return seconds;
+  }
+
   FakeClock clock_;
   backup::FakeStorage storage_;
   const Bucket bucket_{storage_, "p/db"};
@@ -133,7 +143,7 @@ TEST_F(HandoverTest, ClusterThatIsOvertakenWhileItWaitsDeletesNoMarker) {
   EXPECT_TRUE(old.poll().ok());
   const std::string owner = storage_.objects.rbegin()->first;
   EXPECT_EQ(take(first, [&] { storage_.objects[owner] = "c shop\n"; }), "1");
-  EXPECT_EQ(storage_.objects.size(), 3);
+  EXPECT_EQ(storage_.objects.size(), 5) << "the owner, and two markers with their heartbeats";
   EXPECT_TRUE(first.poll().ok());
   EXPECT_NE(first.refusal, "");
 }
@@ -183,6 +193,80 @@ TEST_F(HandoverTest, OnlyTheClusterOfTheLastBackupClaimsAStorageWithoutAnOwner) 
   EXPECT_TRUE(empty.poll().ok() && right.poll().ok() && empty.poll().ok());
   EXPECT_EQ(right.refusal, "");
   EXPECT_NE(empty.refusal, "");
+}
+
+class HandedOverTest : public HandoverTest {
+ protected:
+  HandedOverTest() {
+    EXPECT_TRUE(old_.poll().ok());
+    EXPECT_EQ(take(next_, [this] { EXPECT_TRUE(old_.poll().ok()); }), "1");
+    EXPECT_FALSE(old_.handover.has_missed());
+  }
+
+  Container old_ = container("a");
+  Container next_ = container("b");
+};
+
+TEST_F(HandedOverTest, SuccessorIsGoneOnceItsHeartbeatStandsStill) {
+  EXPECT_EQ(
+      abandoned_after(old_, [this] { EXPECT_TRUE(next_.handover.keep_heartbeat(true).ok()); }), 60);
+  EXPECT_LE(abandoned_after(old_), 11);
+}
+
+TEST_F(HandedOverTest, SuccessorWithoutAHeartbeatIsGoneOnlyOnceItHasLeft) {
+  EXPECT_EQ(
+      abandoned_after(old_, [this] { EXPECT_TRUE(next_.handover.keep_heartbeat(false).ok()); }),
+      60);
+  EXPECT_TRUE(next_.handover.leave().ok());
+  EXPECT_LE(abandoned_after(old_), 10);
+}
+
+TEST_F(HandedOverTest, SuccessorLivesAsLongAsAnyOfItsMembers) {
+  Container second = container("b", "2");
+  EXPECT_TRUE(second.poll().ok());
+  EXPECT_EQ(abandoned_after(old_, [&] { EXPECT_TRUE(second.handover.keep_heartbeat(true).ok()); }),
+            60);
+  EXPECT_TRUE(second.handover.leave().ok());
+  EXPECT_LE(abandoned_after(old_), 11);
+}
+
+TEST_F(HandedOverTest, OutageDoesNotMakeTheSuccessorGone) {
+  EXPECT_TRUE(old_.poll().ok());
+  storage_.failure = {Code::kUnavailable, "away"};
+  EXPECT_EQ(abandoned_after(old_), 60);
+  storage_.failure = {};
+  EXPECT_EQ(abandoned_after(old_), 10);
+}
+
+TEST_F(HandedOverTest, NodeWatchesTheLatestOwner) {
+  Container third = container("c");
+  EXPECT_EQ(take(third, [this] { EXPECT_TRUE(next_.poll().ok()); }), "1");
+  EXPECT_EQ(abandoned_after(old_, [&] { EXPECT_TRUE(third.handover.keep_heartbeat(true).ok()); }),
+            60);
+  EXPECT_EQ(storage_.objects.size(), 3) << "the owner, its marker and its heartbeat";
+}
+
+TEST_F(HandoverTest, PausedNodeLearnsThatItHasMissedTheHandover) {
+  Container polls = container("a", "1");
+  Container stops = container("a", "2");
+  Container drains = container("a", "3");
+  Container next = container("b");
+  EXPECT_TRUE(polls.poll().ok() && stops.poll().ok() && drains.poll().ok());
+  EXPECT_EQ(take(next), "10");
+  drains.of_archive = {Code::kDeadline, "queued"};
+  EXPECT_TRUE(polls.poll().ok() && stops.handover.leave().ok() && !drains.poll().ok());
+  for (const Container* each : {&polls, &stops, &drains}) EXPECT_TRUE(each->handover.has_missed());
+}
+
+TEST_F(HandoverTest, NodeThatCouldStoreNoMarkerHasMissedTheHandover) {
+  Container old = container("a");
+  Container next = container("b");
+  storage_.failure = {Code::kUnavailable, "away"};
+  EXPECT_FALSE(old.poll().ok());
+  storage_.failure = {};
+  EXPECT_EQ(take(next), "0");
+  EXPECT_TRUE(old.poll().ok());
+  EXPECT_TRUE(old.handover.has_missed());
 }
 
 TEST_F(HandoverTest, AnotherDatabaseChangesNothing) {

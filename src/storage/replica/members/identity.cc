@@ -63,6 +63,7 @@ bool may_be_needed(FileSystem& files, const snapshot::DatabaseFiles& away,
                    const std::string& cluster_id) {
   const Result<FileSystem::Kind> database = files.kind(away.main());
   if (database.ok() && *database == FileSystem::Kind::kNothing) return false;  // see discard()
+  if (has_handed_over(files, away.directory)) return false;
   const Result<bool> exists = files.exists(away.snapshot());
   if (!exists.ok() || !*exists) return true;
   const std::optional<snapshot::SnapshotRecord> record =
@@ -172,6 +173,11 @@ Result<bool> has_put_away(FileSystem& files, const snapshot::DatabaseFiles& path
   const Result<FileSystem::Kind> kind = files.kind(paths.put_away());
   if (!kind.ok()) return kind.error();
   return *kind != FileSystem::Kind::kNothing;
+}
+
+bool has_handed_over(FileSystem& files, const std::string& directory) {
+  const Result<bool> exists = files.exists(snapshot::DatabaseFiles(directory).handed_over());
+  return exists.ok() && *exists;
 }
 
 Result<std::string> forget_put_away(FileSystem& files, const snapshot::DatabaseFiles& paths,

@@ -52,6 +52,9 @@ Result<bool> make_fresh_start(FileSystem& files, const snapshot::DatabaseFiles& 
 
 // Whether there is a backup: this node was removed, and waits to become a member.
 Result<bool> has_put_away(FileSystem& files, const snapshot::DatabaseFiles& paths);
+// Whether the data in `directory` has the mark DatabaseFiles::handed_over(). A node with such a
+// backup does not wait for a cluster, but restores one.
+bool has_handed_over(FileSystem& files, const std::string& directory);
 
 // Deletes the backup, because the cluster `cluster_id` has sent this node its data. A backup from
 // another cluster may be the only copy, so it is renamed instead and kept for the operator. Returns
