@@ -198,9 +198,11 @@ Status check_recovery(PeersFile& file, const Options& options, port::Cluster& cl
     return cancel_recovery(file, files, paths,
                            "the cluster has a leader, through which its members can be changed");
   }
+  if (!known) return {};
   // The recovered cluster has another id, and continues the backups of the old one.
-  return known ? backup::add_origin(files, paths.backup_origins(), {0, known->cluster_id})
-               : Status();
+  RETURN_IF_ERROR(
+      backup::add_origin(files, paths.recovered_from(), {known->last.value(), known->cluster_id}));
+  return backup::add_origin(files, paths.backup_origins(), {0, known->cluster_id});
 }
 
 }  // namespace rqlite::rqlited

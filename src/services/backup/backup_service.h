@@ -46,10 +46,12 @@ class BackupService {
     Environment environment;
     std::vector<Version> origins;  // as in Claim
     std::function<std::string()> scratch_path;
-    std::string owner;                    // as in DirectoryStorage
-    std::string forks_path = {};          // as in Uploader
-    Archive* archive = nullptr;           // as in Uploader
-    std::function<bool()> is_superseded;  // as in Uploader
+    std::string owner;                         // as in DirectoryStorage
+    std::string forks_path = {};               // as in Uploader
+    Archive* archive = nullptr;                // as in Uploader
+    std::function<bool()> is_superseded;       // as in Uploader
+    std::vector<Version> recovered_from = {};  // as in Claim
+    std::string name = {};                     // of the database
   };
   // Cannot fail: a storage that is out of order must not keep a database from starting.
   static std::unique_ptr<BackupService> start(BackupConfig config,

@@ -120,6 +120,7 @@ Result<std::optional<DirectoryStorage::Description>> DirectoryStorage::read_desc
                         object->read("name", place).ok() &&
                         object->read("timestamp", milliseconds).ok() &&
                         object->read("cluster", version.cluster).ok() &&
+                        object->read("database", version.database).ok() &&
                         object->read("recipients", version.seal.recipients).ok() &&
                         object->read("sha256", version.seal.sha256).ok() &&
                         object->read("fingerprint", fingerprint).ok();
@@ -248,6 +249,7 @@ Bytes DirectoryStorage::describe(const std::string& name, const Version& version
   members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
   members.add("name", path(name));
   members.add_unless_empty("cluster", version.cluster);
+  members.add_unless_empty("database", version.database);
   members.add_unless_empty("recipients", version.seal.recipients);
   members.add_unless_empty("sha256", version.seal.sha256);
   members.add("fingerprint", fingerprint);

@@ -18,6 +18,7 @@ namespace {
 
 constexpr const char* kIndexMember = "rqlite-auto-backup-id";
 constexpr const char* kClusterMember = "rqlite-auto-backup-cluster";
+constexpr const char* kDatabaseMember = "rqlite-auto-backup-database";
 constexpr const char* kRecipientsMember = "rqlite-auto-backup-recipients";
 constexpr const char* kSha256Member = "rqlite-auto-backup-sha256";
 
@@ -92,6 +93,7 @@ Result<std::optional<Stored>> GcsStorage::find(const std::string& name) {
   Stored stored;
   RETURN_IF_ERROR(metadata->read(kIndexMember, index));
   RETURN_IF_ERROR(metadata->read(kClusterMember, stored.version.cluster));
+  RETURN_IF_ERROR(metadata->read(kDatabaseMember, stored.version.database));
   RETURN_IF_ERROR(metadata->read(kRecipientsMember, stored.version.seal.recipients));
   RETURN_IF_ERROR(metadata->read(kSha256Member, stored.version.seal.sha256));
   RETURN_IF_ERROR(object->read("generation", stored.mark));
@@ -108,6 +110,7 @@ Status GcsStorage::put(const std::string& name, File& content, const Version& ve
   JsonMembers metadata;
   metadata.add(kIndexMember, std::to_string(version.index));
   metadata.add_unless_empty(kClusterMember, version.cluster);
+  metadata.add_unless_empty(kDatabaseMember, version.database);
   metadata.add_unless_empty(kRecipientsMember, version.seal.recipients);
   metadata.add_unless_empty(kSha256Member, version.seal.sha256);
   JsonMembers about;

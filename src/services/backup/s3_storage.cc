@@ -18,6 +18,7 @@ namespace {
 
 constexpr std::string_view kIndexHeader = "x-amz-meta-x-rqlite-auto-backup-id";
 constexpr std::string_view kClusterHeader = "x-amz-meta-x-rqlite-auto-backup-cluster";
+constexpr std::string_view kDatabaseHeader = "x-amz-meta-x-rqlite-auto-backup-database";
 constexpr std::string_view kRecipientsHeader = "x-amz-meta-x-rqlite-auto-backup-recipients";
 constexpr std::string_view kSha256Header = "x-amz-meta-x-rqlite-auto-backup-sha256";
 
@@ -76,9 +77,8 @@ void add_checksum(curl::Headers& to, const Bytes& md5) {
 
 curl::Headers headers_of(const Version& version) {
   curl::Headers headers{{std::string(kIndexHeader), std::to_string(version.index)}};
-  if (!version.cluster.empty()) {
-    headers.emplace_back(std::string(kClusterHeader), version.cluster);
-  }
+  if (!version.cluster.empty()) headers.emplace_back(kClusterHeader, version.cluster);
+  if (!version.database.empty()) headers.emplace_back(kDatabaseHeader, version.database);
   if (!version.seal.recipients.empty()) {
     headers.emplace_back(std::string(kRecipientsHeader), version.seal.recipients);
     headers.emplace_back(std::string(kSha256Header), version.seal.sha256);
@@ -149,7 +149,8 @@ Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
   return std::optional(Stored{
       .version = {to_number(header(kIndexHeader)).value_or(0),
                   std::string(header(kClusterHeader)),
-                  {std::string(header(kRecipientsHeader)), std::string(header(kSha256Header))}},
+                  {std::string(header(kRecipientsHeader)), std::string(header(kSha256Header))},
+                  std::string(header(kDatabaseHeader))},
       .mark = tag_of(*response),
       .at = parse_http_time(header("Last-Modified")).value_or(WallTime())});
 }

@@ -26,6 +26,7 @@ struct Version {
   std::uint64_t index = 0;  // 0: not known, as with files that an operator has put there
   std::string cluster;      // empty: not known, as with backups that rqlite made
   Seal seal = {};
+  std::string database = {};  // its -database; empty: not known, as with earlier releases
 
   // The same data is the same version, however it is encrypted.
   friend bool operator==(const Version& a, const Version& b) {

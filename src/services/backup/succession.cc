@@ -68,6 +68,8 @@ bool has_all(const Version& last, const Claim& claim) {
 
 std::optional<Version> continued_state(const Version& last, const Claim& claim) {
   if (last.cluster.empty() || last.cluster == claim.cluster) return std::nullopt;
+  const auto recovered = std::ranges::find(claim.recovered_from, last.cluster, &Version::cluster);
+  if (recovered != claim.recovered_from.end() && claim.replaces != last.cluster) return *recovered;
   const std::optional<Version> end = claim.origin ? claim.origin->end : std::nullopt;
   if (end && claim.origin->last_backup.cluster == last.cluster) return end;
   if (is_origin(last, claim) || claim.replaces == last.cluster) {
@@ -88,6 +90,16 @@ Status may_replace(const Stored& stored, const Claim& claim) {
   if (!last.cluster.empty() || is_origin(origin_of(stored), claim) || claim.replaces == index)
     return {};
   return refuse("the last backup there names no cluster, so it may be of another one", index);
+}
+
+Status check_name(const Version& last, const Claim& claim) {
+  if (last.database.empty() || last.database == claim.database || last.database == claim.replaces)
+    return {};
+  return {Code::kFailed,
+          fmt::format(R"(the backups there are of the database "{0}", and this node is for "{1}". )"
+                      R"(Give it a storage of its own. If you have renamed the database, set )"
+                      R"("replaces": "{0}" in the file of -auto-backup)",
+                      last.database, claim.database)};
 }
 
 Status may_follow(const Version& last, const Claim& claim) {

@@ -42,6 +42,8 @@ struct Claim {
   // Backups with this cluster's id that a copy of it has made, whatever their index says.
   std::vector<Version> forks = {};
   std::optional<Origin> origin = std::nullopt;
+  std::vector<Version> recovered_from = {};  // how much it has of the clusters with index 0
+  std::string database = {};
 };
 
 // Whether `last` has all that the database has.
@@ -50,6 +52,9 @@ bool has_all(const Version& last, const Claim& claim);
 // Whether `stored` is proven to be a backup of this cluster, with nothing that the database lacks.
 bool is_own(const Version& stored, const Claim& claim);
 
+// Ok unless `last` is of a database with another name. A restore does not change that: staging
+// begins with the backups of production.
+Status check_name(const Version& last, const Claim& claim);
 // Ok if a backup under a new name may become the newest one after `last`; otherwise a text for the
 // operator. Nothing is lost by that, so a backup that names no cluster need only be older.
 Status may_follow(const Version& last, const Claim& claim);

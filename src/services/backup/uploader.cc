@@ -73,8 +73,9 @@ bool Uploader::leads() {
 }
 
 Claim Uploader::claim_of(const Version& version) {
-  Claim claim{version.cluster,  version.index, deps_.database.seen(),  deps_.origins,
-              config_.replaces, forks_,        deps_.database.origin()};
+  Claim claim{version.cluster,         version.index,        deps_.database.seen(),
+              deps_.origins,           config_.replaces,     forks_,
+              deps_.database.origin(), deps_.recovered_from, deps_.name};
   if (claim.origin) claim.origins.push_back(claim.origin->last_backup);
   if (config_.prune_predecessors) {
     // If containers overlap, the old container may store a backup after the restore. The new
@@ -198,6 +199,7 @@ Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Clai
     return is_listing_denied(last.error()) ? Status() : last.error().with_context(kCannotSee);
   }
   if (!*last) return {};
+  RETURN_IF_ERROR(check_name((*last)->version, claim));
   RETURN_IF_ERROR(config_.encryption.may_follow((*last)->version.seal.recipients));
   if ((*last)->is_stray) return {};
   if (!config_.timestamp) return may_replace(**last, claim);
@@ -350,7 +352,8 @@ Status Uploader::store(const std::string& name, const Copy& made, const Claim& c
         deps_.archive->before_backup(name, made.plain_sha256, made.is_extra, continued));
   }
   sent_ = claim.changed;  // the storage may have it even if put() fails
-  return deps_.storage.put(name, *made.content, {claim.changed, claim.cluster, made.seal}, *there);
+  return deps_.storage.put(name, *made.content,
+                           {claim.changed, claim.cluster, made.seal, claim.database}, *there);
 }
 
 TimePoint next_check(TimePoint start, std::chrono::nanoseconds interval, TimePoint now) {

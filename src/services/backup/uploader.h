@@ -92,6 +92,8 @@ class Uploader {
     Archive* archive = nullptr;                 // null: the key "history" is not set
     // Whether another cluster has taken over the storage, with the key "handover".
     std::function<bool()> is_superseded = [] { return false; };
+    std::vector<Version> recovered_from = {};  // as in Claim
+    std::string name = {};                     // of the database
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 

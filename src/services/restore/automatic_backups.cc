@@ -79,7 +79,9 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
       peer::to_text(store.member().raft_id()),
       store.paths().backup_forks(),
       archive_.get(),
-      std::move(is_superseded)};
+      std::move(is_superseded),
+      backup::read_versions(context_.files, store.paths().recovered_from()),
+      context_.database};
   const auto on_copy = [this](const snapshot::SnapshotRecord& record) {
     if (archive_) archive_->on_copy(record.index.value(), record.state.session);
   };

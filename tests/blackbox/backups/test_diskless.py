@@ -12,6 +12,8 @@ import pytest
 from archives import SELECT, archive, restored, tool
 from members import INSERT, TABLE
 from node import ROOT, eventually, launch
+from recovery import forget_to_join, peers, put
+from shared_library import compile_library
 from storages import counts, directory, in_environment, wait_for
 
 pytestmark = pytest.mark.slow
@@ -125,6 +127,7 @@ def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, do
     old.client.must(TABLE, [INSERT, "a"])
     assert start(flags).client.rows(SELECT) == [[1, "a"]]
     for _ in range(2):
+        assert "rqlite_store_ready 0" in old.client.send("GET", "/metrics").text
         for reply in (old.client.execute([[INSERT, "b"]]), old.client.queue([[INSERT, "b"]]),
                       old.client.send("GET", "/readyz")):
             assert reply.status == 503 and "has taken over the backups" in reply.text
@@ -132,6 +135,92 @@ def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, do
         old.launch()
         old.await_log("is now Leader")
         old.await_log("node HTTP API available")
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_old_container_resumes_with_the_writes_of_a_successor_that_is_gone(end, start, documented, home):
+    flags = documented(directory(home / "b"))
+    old = start(flags)
+    old.client.must(TABLE, [INSERT, "a"])
+    old.client.queue(["INSERT INTO later VALUES(1)"])
+    new = start(flags)
+    rows = archive(new, [INSERT, "b"], "CREATE TABLE later(v)")
+    getattr(new, end)()
+    eventually(old.is_ready, within=60)
+    assert old.client.rows(SELECT) == rows
+    assert old.client.send("POST", "/db/queue/failed?all").status == 200
+    assert old.client.rows("SELECT * FROM later") == [[1]]
+    old.client.must([INSERT, "c"])
+    assert old.stop() == 0
+    assert not list(old.data.glob("removed*"))
+    assert len(restored(flags[1])) == 3
+
+
+def test_container_that_has_missed_the_handover_says_where_its_writes_are(start, documented, home):
+    flags = documented(directory(home / "b"), history="1h")
+    old = start(flags)
+    archive(old, TABLE)
+    old.client.must([INSERT, "a"])
+    old.signal(signal.SIGSTOP)
+    assert start(flags).client.rows(SELECT) == []
+    old.signal(signal.SIGCONT)
+    assert old.stop() == 1
+    cluster = re.search(r"rqlite-history restore -cluster (\S+)", old.log())[1]
+    assert restored(flags[1], "-cluster", cluster) == [[1, "a"]]
+
+
+def test_stop_with_dead_letters_fails_and_names_their_folder(start, documented, home):
+    node = start(documented(directory(home / "b")))
+    node.client.queue([[INSERT, "a"]])
+    assert node.stop() == 1
+    assert f"the 1 dead letters of this node, so keep {node.data}/queue" in node.log()
+
+
+def test_deployment_can_add_an_extension_and_with_inexact_change_it(start, make_node, documented, home):
+    library = compile_library(ROOT / "tests/unit/fakes/extension.c", home / "rot13.so")
+    flags = documented(directory(home / "b"))
+    old = start(flags)
+    archive(old, TABLE)
+    assert "no such function" in old.client.execute(["INSERT INTO t(v) VALUES(1); SELECT rot13('a')"]).text
+    new = start([*flags, "-extensions-path", library])
+    archive(new, "UPDATE t SET v = 'a'")
+    rows = archive(new, "UPDATE t SET v = rot13(v)")
+    library.write_bytes(library.read_bytes() + b"another build")
+    code, log = make_node(*flags, "-extensions-path", library).fail_to_start()
+    assert code == 1 and "'inexact'" in log
+    flags = documented(directory(home / "b"), inexact=True)
+    assert start([*flags, "-extensions-path", library]).client.rows(SELECT) == rows == [[1, "n"]]
+
+
+@pytest.mark.parametrize("kind", ["s3", "file"])
+def test_staging_never_continues_the_backups_that_it_has_restored(kind, start, documented, request, home):
+    place = request.getfixturevalue("s3").place() if kind == "s3" else directory(home / "b")
+    flags = documented(place, handover=False, keep=1)
+    production = start(flags)
+    archive(production, TABLE, [INSERT, "a"])
+    staging = start([*flags, "-database", "staging"])
+    staging.client.must("DELETE FROM t")
+    staging.await_log('the backups there are of the database "default"')
+    rows = archive(production, [INSERT, "b"])
+    assert restored(flags[1]) == rows
+
+
+def test_restore_warns_of_archived_writes_that_a_recovery_has_left_out(make_member, documented, home):
+    flags = documented(directory(home / "b"), handover=False)[2:]
+    leader = make_member(*flags)
+    leader.start()
+    archive(leader, TABLE)
+    survivor = make_member(*flags, "-raft-non-voter", first=leader)
+    survivor.start()
+    assert survivor.stop() == 0
+    archive(leader, [INSERT, "late"])
+    leader.kill()
+    forget_to_join(survivor)
+    survivor.flags = tuple(each for each in survivor.flags if each != "-raft-non-voter")
+    put(survivor, peers(survivor))
+    survivor.start()
+    archive(survivor, [INSERT, "recovered"])
+    assert "this restore lacks writes" in tool("restore", flags[1], home / "db").stderr
 
 
 def test_jobs_move_to_the_new_container_with_all_their_rows(start, documented, home):

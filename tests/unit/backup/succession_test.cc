@@ -45,6 +45,29 @@ TEST(SuccessionTest, ABackupWithoutAClusterMayBeFollowedButNotReplaced) {
   EXPECT_FALSE(may_replace(stored_as({8, ""}), allowed).ok());
 }
 
+TEST(SuccessionTest, OnlyTheOperatorLetsADatabaseContinueBackupsOfAnotherName) {
+  Claim staging = claim();
+  staging.database = "staging";
+  staging.origins = {{5, "other"}};
+  EXPECT_TRUE(check_name({5, "other"}, staging).ok()) << "an earlier release has stored it";
+  EXPECT_TRUE(check_name({5, "other", {}, "staging"}, staging).ok());
+  for (const char* cluster : {"other", "mine"}) {
+    EXPECT_THAT(check_name({5, cluster, {}, "shop"}, staging).text(),
+                HasSubstr(R"("replaces": "shop")"));
+  }
+  staging.replaces = "shop";
+  EXPECT_TRUE(check_name({5, "mine", {}, "shop"}, staging).ok());
+}
+
+TEST(SuccessionTest, RecoveredClusterContinuesOnlyTheEntriesThatItHas) {
+  Claim recovered = claim();
+  recovered.origins = {{0, "old"}};
+  recovered.recovered_from = {{6, "old"}};
+  EXPECT_EQ(continued_state({50, "old"}, recovered), (Version{6, "old"}));
+  recovered.replaces = "old";
+  EXPECT_EQ(continued_state({50, "old"}, recovered), (Version{UINT64_MAX, "old"}));
+}
+
 TEST(SuccessionTest, BackupOfOtherClusterIsKept) {
   EXPECT_THAT(may_replace(stored_as({1, "other"}), claim()).text(),
               HasSubstr("of another cluster, other"));

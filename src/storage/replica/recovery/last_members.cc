@@ -61,7 +61,8 @@ Result<LastMembers> read_last_members(FileSystem& files, const snapshot::Databas
       members.insert_or_assign(changed->raft_id, std::move(changed->member));
     }
   }
-  return LastMembers{record->state.cluster_id, Membership(members, conf_state)};
+  return LastMembers{record->state.cluster_id, Membership(members, conf_state),
+                     core->status().last};
 }
 
 }  // namespace rqlite::replica

@@ -13,6 +13,7 @@ struct LastMembers {
   std::string cluster_id;
   // As of the last entry of the log, whether it was committed or not.
   Membership membership;
+  raft::Index last;  // that entry
 };
 
 // Reads the snapshot record and the log, but no database. Blocks. `self` is the node's Raft id.
