@@ -13,6 +13,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of {{ $labels.job }} responds"
+      # Also for targets that have vanished, or that restart too often for the other alerts.
+      - alert: RqliteUnavailable
+        expr: >-
+          count by (job) (last_over_time(rqlite_store_ready[1d] offset 3m))
+          unless on (job) max by (job) (max_over_time(rqlite_store_ready[3m])) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} has been ready for three minutes"
       - alert: RqliteNoLeader
         expr: sum by (job) (rqlite_raft_leader) == 0
         for: 30s
@@ -31,6 +40,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot serve requests"
+      - alert: RqliteWriteBlocksOthers
+        expr: max by (job) (rqlite_store_running_write_seconds) > 180
+        labels: {severity: critical}
+        annotations:
+          summary: "All writes of {{ $labels.job }} have waited for one write for {{ $value | humanizeDuration }}"
       - alert: RqliteDiskFull
         expr: rqlite_store_stalled == 1 or rqlite_store_disk_full == 1
         for: 1m
@@ -84,6 +98,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} stood for election {{ $value }} times in 15 minutes"
+      - alert: RqliteLongTransaction
+        expr: rqlite_transactions_oldest_seconds > 180
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction on {{ $labels.instance }} may have kept libSQL clients from writing for minutes"
       - alert: RqliteDiskFillsUp
         expr: predict_linear(rqlite_disk_free_bytes[6h], 86400) < 0
         for: 30m

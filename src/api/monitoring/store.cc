@@ -357,8 +357,10 @@ void add_store_status(JsonTree& tree, replica::Store& store, const DiskUsage& us
 
 void add_store_metrics(MetricsText& text, replica::Store& store) {
   const replica::Store::Report report = store.report();
-  text.gauge("rqlite_store_ready", "1 if this node is ready to serve requests.",
-             store.member().is_ready() ? 1 : 0);
+  const replica::Store::Applying running = store.applying();
+  text.gauge("rqlite_store_running_write_seconds",
+             "Age of the write that this node applies, for which all others wait; 0 without one.",
+             running ? running->time : Nanos(0));
   text.gauge("rqlite_store_stalled",
              "1 while entries cannot be stored or applied here, as when the disk is full.",
              report.stalled ? 1 : 0);

@@ -70,6 +70,8 @@ def healthy():
             f"up{{{of}}}": "1" + STEADY,
             f"rqlite_raft_leader{{{of}}}": f"{int(leads)}{STEADY}",
             f"rqlite_store_ready{{{of}}}": "1" + STEADY,
+            f"rqlite_store_running_write_seconds{{{of}}}": "20" + STEADY,
+            f"rqlite_transactions_oldest_seconds{{{of}}}": "50" + STEADY,
             f"rqlite_store_stalled{{{of}}}": "0" + STEADY,
             f"rqlite_store_disk_full{{{of}}}": "0" + STEADY,
             f"rqlite_raft_commit_stalled{{{of}}}": "0" + STEADY,
@@ -135,7 +137,15 @@ def silent(*nodes):
 
 @pytest.mark.parametrize("series, alerts", [
     (healthy(), {}),
-    (silent("n1", "n2", "n3"), {"RqliteDown": 1, "RqliteNodeDown": 3}),
+    (silent("n1", "n2", "n3"), {"RqliteDown": 1, "RqliteUnavailable": 1, "RqliteNodeDown": 3}),
+    # The targets have vanished, as with pods.
+    ({name: values.replace(STEADY, "x60" + GONE) for name, values in healthy().items()},
+     {"RqliteUnavailable": 1}),
+    # A container that fails again and again.
+    ({'rqlite_store_ready{job="db",instance="n1"}': " ".join(["0 stale _"] * (MINUTES // 3))},
+     {"RqliteUnavailable": 1}),
+    (changed(rqlite_store_running_write_seconds="200" + STEADY), {"RqliteWriteBlocksOthers": 1}),
+    (changed(rqlite_transactions_oldest_seconds="200" + STEADY), {"RqliteLongTransaction": 1}),
     (silent("n2"), {"RqliteNodeDown": 1}),
     (changed(rqlite_raft_leader="0" + STEADY), {"RqliteNoLeader": 1}),
     (changed(rqlite_raft_leader__n2="1" + STEADY), {"RqliteTwoLeaders": 1, "RqliteMemberUnreachable": 1,

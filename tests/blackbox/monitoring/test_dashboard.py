@@ -7,7 +7,9 @@ import subprocess
 
 import pytest
 
+from archives import ARCHIVED
 from node import ROOT
+from storages import directory
 
 DASHBOARD = json.loads((ROOT / "contrib/grafana/rqlite.json").read_text())
 PANELS = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
@@ -15,8 +17,9 @@ EXPRESSIONS = [target["expr"] for panel in PANELS for target in panel["targets"]
 VARIABLES = {variable["name"]: variable for variable in DASHBOARD["templating"]["list"]}
 
 
-def test_dashboard_uses_existing_metrics(make_member):
-    first = make_member()
+def test_dashboard_uses_existing_metrics(make_member, backups, home):
+    first = make_member(*backups.backup(directory(home / "b"), **ARCHIVED),
+                        "-jobs", ROOT / "examples/dashboard/jobs.json")
     first.start()
     make_member(first=first).start()
     types = dict(re.findall(r"^# TYPE (\S+) (\S+)", first.client.send("GET", "/metrics").text, re.M))

@@ -170,7 +170,10 @@ TEST_F(ApiTest, CountersWorkBeforeStoreIsOpen) {
 }
 
 TEST_F(ApiTest, MetricsWorkBeforeStoreIsOpen) {
-  EXPECT_EQ(ask("GET /metrics"), "200 # HELP up Whether it runs.\n# TYPE up gauge\nup 1\n");
+  EXPECT_EQ(ask("GET /metrics"),
+            "200 # HELP up Whether it runs.\n# TYPE up gauge\nup 1\n"
+            "# HELP rqlite_store_ready 1 if this node is ready to serve requests.\n"
+            "# TYPE rqlite_store_ready gauge\nrqlite_store_ready 0\n");
   EXPECT_EQ(response_.content_type, "text/plain; version=0.0.4; charset=utf-8");
 }
 

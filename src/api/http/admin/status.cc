@@ -47,6 +47,25 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
   return net::Response::json(parameters.has("pretty") ? indent_json(json) : std::move(json));
 }
 
+// The line of /readyz for what this node knows without asking another; empty if it is ready.
+std::string why_not_ready(LocalNode& node) {
+  replica::Store* store = node.store();
+  if (store == nullptr) return "[+]leader does not exist";
+  if (!store->member().leader()) {
+    const std::string why = node.cluster()->voter_refusal();
+    return "[+]leader does not exist" + (why.empty() ? "" : ": " + why);
+  }
+  const std::string line = "[+]leader ok\n[+]store not ready";
+  if (const Status takes = node.cluster()->takes_writes(); !takes.ok())
+    return line + ": " + takes.text();
+  if (const replica::Store::Applying stuck = store->stuck_request()) {
+    return fmt::format("{}: request {} has run for {}", line, stuck->name(),
+                       format_duration(std::chrono::floor<std::chrono::seconds>(stuck->time)));
+  }
+  if (const Status data = store->member().has_data(); !data.ok()) return line + ": " + data.text();
+  return store->member().is_ready() ? "" : line;
+}
+
 Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
   replica::Store* store = node.store();
   const Counters& counters = node.counters();
@@ -55,6 +74,8 @@ Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
   if (node.shown_cluster() != nullptr) {
     monitoring::add_cluster_metrics(text, *node.shown_cluster(), store, matches);
   }
+  text.gauge("rqlite_store_ready", "1 if this node is ready to serve requests.",
+             why_not_ready(node).empty() ? 1 : 0);
   if (store != nullptr) {
     monitoring::add_store_metrics(text, *store);
     text.histogram("rqlite_write_seconds",
@@ -125,14 +146,11 @@ class ReadinessSink final : public execution::QuerySink {
 void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply> reply,
                    LocalNode& node, std::optional<raft::Index> behind) {
   replica::Store& store = *node.store();
-  if (const Status data = store.member().has_data(); !data.ok()) {
-    return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + data.text()));
-  }
   const bool sync = parameters.has("sync");
   // After a crash, a follower lacks rows that it had before, until it has applied its log again.
   const bool replays =
       behind && store.database().applied_index() < std::min(*behind, node.log_end_at_open());
-  if (!store.member().is_ready() || (replays && !sync)) {
+  if (replays && !sync) {
     return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready"));
   }
   execution::Query query;
@@ -213,24 +231,12 @@ void profile(LocalNode&, net::Request, std::shared_ptr<net::Reply> reply) {
 
 void readiness(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (request.parameters.has("noleader")) return reply->send(lines(200, "[+]node ok"));
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(lines(503, "[+]node ok\n[+]leader does not exist"));
+  if (const std::string why = why_not_ready(node); !why.empty()) {
+    return reply->send(lines(503, "[+]node ok\n" + why));
+  }
   port::Cluster* cluster = node.cluster();
-  const auto leader = store->member().leader();
-  if (!leader) {
-    const std::string why = cluster->voter_refusal();
-    return reply->send(
-        lines(503, "[+]node ok\n[+]leader does not exist" + (why.empty() ? "" : ": " + why)));
-  }
-  if (const Status takes = cluster->takes_writes(); !takes.ok()) {
-    return reply->send(lines(503, "[+]node ok\n[+]leader ok\n[+]store not ready: " + takes.text()));
-  }
-  if (const replica::Store::Applying stuck = store->stuck_request()) {
-    return reply->send(lines(
-        503, fmt::format("[+]node ok\n[+]leader ok\n[+]store not ready: request {} has run for {}",
-                         stuck->name(),
-                         format_duration(std::chrono::floor<std::chrono::seconds>(stuck->time)))));
-  }
+  const auto leader = node.member().leader();
+  if (!leader) return reply->send(lines(503, "[+]node ok\n[+]leader does not exist"));
   if (leader->is_self) {
     return look_at_store(request.parameters, std::move(reply), node, std::nullopt);
   }
