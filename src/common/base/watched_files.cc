@@ -24,6 +24,7 @@ WatchedFiles::WatchedFiles(FileSystem& files, const Clock& clock, std::vector<st
     : files_(files), clock_(clock), paths_(std::move(paths)) {}
 
 Result<std::optional<WatchedFiles::Texts>> WatchedFiles::read_if_new() {
+  if (paths_.empty()) return std::exchange(last_, Texts()) ? std::nullopt : last_;
   Result<Stamps> stamps = look();
   if (!stamps.ok()) return stamps.error();
   if (known_ == *stamps) return std::optional<Texts>();

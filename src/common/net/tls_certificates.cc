@@ -55,6 +55,23 @@ std::string text_of(WallTime time) {
   return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts)};
 }
 
+std::vector<std::string> paths_of(const TlsIdentity::Options& options) {
+  std::vector paths{options.certificate_file, options.key_file, options.ca_file};
+  std::erase(paths, "");
+  return paths;
+}
+
+std::string describe(const TlsIdentity::Options& options) {
+  const std::string authorities = "CA certificates at " + options.ca_file;
+  if (options.certificate_file.empty()) return authorities;
+  return "certificate at " + options.certificate_file + " and key at " + options.key_file +
+         (options.ca_file.empty() ? "" : ", and " + authorities);
+}
+
+std::string cannot_load(const std::string& ca_file) {
+  return "failed to load CA certificate(s) for verification in \"" + ca_file + "\"";
+}
+
 }  // namespace
 
 Status openssl_failed(const std::string& what) {
@@ -105,15 +122,11 @@ std::optional<std::string> common_name(const X509& certificate) {
   return name;
 }
 
-Result<TlsAuthorities> TlsAuthorities::read(const std::string& file, FileSystem& files) {
+Result<TlsAuthorities> TlsAuthorities::parse(BytesView text, const std::string& file) {
   TlsAuthorities made;
-  if (file.empty()) return made;
-  const std::string what = "failed to load CA certificate(s) for verification in \"" + file + "\"";
-  const Result<Bytes> text = read_text_file(files, file);
-  if (!text.ok()) return text.error().with_context(what);
-  Result<std::vector<std::shared_ptr<X509>>> certificates = read_certificates(*text);
-  if (!certificates.ok()) return certificates.error().with_context(what);
-  if (certificates->empty()) return Status(Code::kInvalid, what);
+  Result<std::vector<std::shared_ptr<X509>>> certificates = read_certificates(text);
+  if (!certificates.ok()) return certificates.error().with_context(cannot_load(file));
+  if (certificates->empty()) return invalid(cannot_load(file));
   made.certificates_ = *std::move(certificates);
   return made;
 }
@@ -138,7 +151,7 @@ void TlsAuthorities::set_wanted(SSL_CTX& context) const {
 TlsIdentity::TlsIdentity(Options options, MakeContext make, FileSystem& files, const Clock& clock)
     : options_(std::move(options)),
       make_context_(std::move(make)),
-      files_(files, clock, {options_.certificate_file, options_.key_file}) {}
+      files_(files, clock, paths_of(options_)) {}
 
 TlsIdentity::~TlsIdentity() = default;
 
@@ -147,6 +160,9 @@ Result<std::unique_ptr<TlsIdentity>> TlsIdentity::open(Options options, MakeCont
   std::unique_ptr<TlsIdentity> made(
       new TlsIdentity(std::move(options), std::move(make), files, clock));
   Result<std::optional<WatchedFiles::Texts>> texts = made->files_.read_if_new();
+  if (const std::string& ca_file = made->options_.ca_file; !texts.ok() && !ca_file.empty()) {
+    RETURN_IF_ERROR(read_text_file(files, ca_file).status().with_context(cannot_load(ca_file)));
+  }
   if (!texts.ok()) return texts.error();
   CHECK(texts->has_value());
   Result<Ready> ready = made->make_ready(**texts);
@@ -162,6 +178,11 @@ Result<std::unique_ptr<TlsIdentity>> TlsIdentity::open(Options options, MakeCont
 Result<TlsIdentity::Ready> TlsIdentity::make_ready(const WatchedFiles::Texts& texts) const {
   const std::string& certificate_file = options_.certificate_file;
   const std::string& key_file = options_.key_file;
+  const Result<TlsAuthorities> authorities =
+      options_.ca_file.empty() ? TlsAuthorities()
+                               : TlsAuthorities::parse(texts.back(), options_.ca_file);
+  if (!authorities.ok()) return authorities.error();
+  if (certificate_file.empty()) return Ready{make_context_(*authorities), WallTime::max()};
   Result<std::vector<std::shared_ptr<X509>>> chain = read_certificates(texts[0]);
   if (!chain.ok()) return chain.error().with_context(certificate_file);
   if (chain->empty())
@@ -169,7 +190,7 @@ Result<TlsIdentity::Ready> TlsIdentity::make_ready(const WatchedFiles::Texts& te
   Result<std::shared_ptr<EVP_PKEY>> key = read_key(texts[1]);
   if (!key.ok()) return key.error().with_context(key_file);
 
-  Ready ready{make_context_(), expiry_of(*chain->front())};
+  Ready ready{make_context_(*authorities), expiry_of(*chain->front())};
   SSL_CTX* context = ready.context.get();
   ERR_clear_error();
   if (SSL_CTX_use_certificate(context, chain->front().get()) != 1) {
@@ -197,7 +218,7 @@ std::shared_ptr<SSL_CTX> TlsIdentity::context() {
 void TlsIdentity::reload() {
   {
     MutexLock lock(mutex_);
-    // Another thread is reloading. Until it is done, use the current pair.
+    // Another thread is reloading. Until it is done, use the current context.
     if (std::exchange(reloading_, true)) return;
   }
   Result<std::optional<WatchedFiles::Texts>> texts = files_.read_if_new();
@@ -208,8 +229,7 @@ void TlsIdentity::reload() {
     if (!ready.ok()) {
       reload_failed(ready.error());
     } else {
-      log("cert-reloader", "reloading certificate at {} and key at {}", options_.certificate_file,
-          options_.key_file);
+      log("cert-reloader", "reloading {}", describe(options_));
       use(*std::move(ready));
       MutexLock lock(mutex_);
       report_.reloads++;
@@ -232,10 +252,8 @@ void TlsIdentity::reload_failed(const Status& why) {
     last_problem_ = why.text();
     report_.failed_reloads++;
   }
-  log("cert-reloader",
-      "the certificate at {} and the key at {} have changed and cannot be used, keeping the "
-      "previous ones: {}",
-      options_.certificate_file, options_.key_file, why.text());
+  log("cert-reloader", "the {} have changed and cannot be used, keeping the previous ones: {}",
+      describe(options_), why.text());
 }
 
 TlsIdentity::Report TlsIdentity::report() {

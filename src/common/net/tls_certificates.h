@@ -39,9 +39,8 @@ class TlsAuthorities {
  public:
   // The system's authorities.
   TlsAuthorities() = default;
-  // The authorities in the file, whether they are roots or not; for an empty name, the system's.
-  // Fails if the file has none.
-  static Result<TlsAuthorities> read(const std::string& file, FileSystem& files);
+  // The authorities in `text`, whether they are roots or not. Fails if it has none.
+  static Result<TlsAuthorities> parse(BytesView text, const std::string& file);
 
   // Makes `context` verify certificates with these authorities.
   void set_trust(SSL_CTX& context) const;
@@ -52,19 +51,20 @@ class TlsAuthorities {
   std::vector<std::shared_ptr<X509>> certificates_;  // empty: the system's
 };
 
-// A certificate and its key from files, as the context for the TLS sessions that present them.
+// A certificate, its key and the trusted authorities from files, as the context for TLS sessions.
 //
-// Each context() checks whether the files have changed, and reloads them if so. If the new pair is
-// invalid, the last valid one stays in use, and the error is logged once. Thread-safe.
+// Each context() checks whether the files have changed, and reloads them if so. If one is invalid,
+// the last valid set stays in use, and the error is logged once. Thread-safe.
 class TlsIdentity {
  public:
   struct Options {
-    std::string certificate_file;  // PEM: the certificate and its issuers
-    std::string key_file;          // PEM, not encrypted
+    std::string certificate_file;  // PEM: the certificate and its issuers; empty: none
+    std::string key_file;          // PEM, not encrypted; with certificate_file
+    std::string ca_file;           // PEM; empty: the system's authorities
     std::string component;         // name in the log
   };
   // Creates a context that only lacks the certificate and key.
-  using MakeContext = std::function<std::shared_ptr<SSL_CTX>()>;
+  using MakeContext = std::function<std::shared_ptr<SSL_CTX>(const TlsAuthorities&)>;
 
   // Reads the files. The arguments must outlive the identity.
   static Result<std::unique_ptr<TlsIdentity>> open(Options options, MakeContext make,
@@ -79,7 +79,7 @@ class TlsIdentity {
   struct Report {
     std::uint64_t reloads = 0;
     std::uint64_t failed_reloads = 0;
-    WallTime expires;  // of the certificate in use
+    WallTime expires;  // of the certificate in use; WallTime::max() without one
   };
   // Reloads the files if they have changed, too: a node without new connections must not report the
   // end of a certificate that was renewed.
@@ -88,7 +88,7 @@ class TlsIdentity {
  private:
   TlsIdentity(Options options, MakeContext make, FileSystem& files, const Clock& clock);
 
-  // A loaded pair.
+  // What the files have.
   struct Ready {
     std::shared_ptr<SSL_CTX> context;
     WallTime expires;
@@ -103,7 +103,7 @@ class TlsIdentity {
   const MakeContext make_context_;
 
   // Used only by the thread that has set reloading_.
-  WatchedFiles files_;  // the certificate, and the key
+  WatchedFiles files_;  // those of the certificate, the key and the authorities that exist
 
   mutable Mutex mutex_;
   bool reloading_ GUARDED_BY(mutex_) = false;

@@ -78,18 +78,16 @@ Result<std::unique_ptr<TlsContext>> TlsContext::open(Options options, FileSystem
   CHECK(options.common_name.empty() || options.verify_client);
   std::unique_ptr<TlsContext> made(new TlsContext(std::move(options), clock));
   const Options& wanted = made->options_;
-  Result<TlsAuthorities> authorities = TlsAuthorities::read(wanted.ca_file, files);
-  if (!authorities.ok()) return authorities.error();
-  made->authorities_ = *std::move(authorities);
   Result<std::unique_ptr<TlsIdentity>> identity = TlsIdentity::open(
-      {wanted.certificate_file, wanted.key_file, wanted.component},
-      [made = made.get()] { return made->make(); }, files, clock);
+      {wanted.certificate_file, wanted.key_file, wanted.ca_file, wanted.component},
+      [made = made.get()](const TlsAuthorities& trusted) { return made->make(trusted); }, files,
+      clock);
   if (!identity.ok()) return identity.error();
   made->identity_ = *std::move(identity);
   return made;
 }
 
-std::shared_ptr<SSL_CTX> TlsContext::make() const {
+std::shared_ptr<SSL_CTX> TlsContext::make(const TlsAuthorities& authorities) const {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   CHECK(context != nullptr);
   set_tls_protocol(*context);
@@ -99,8 +97,8 @@ std::shared_ptr<SSL_CTX> TlsContext::make() const {
   // A resumed session would not present its certificate again, no matter how much later.
   SSL_CTX_set_options(context.get(), SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context.get(), 0);
-  authorities_.set_trust(*context);
-  authorities_.set_wanted(*context);
+  authorities.set_trust(*context);
+  authorities.set_wanted(*context);
   SSL_CTX_set_app_data(context.get(), const_cast<std::string*>(&options_.common_name));
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                      check_client);
@@ -154,22 +152,16 @@ Result<std::unique_ptr<TlsDialer>> TlsDialer::open(Options options, FileSystem& 
   CHECK(options.certificate_file.empty() == options.key_file.empty());
   std::unique_ptr<TlsDialer> made(new TlsDialer(std::move(options)));
   const Options& wanted = made->options_;
-  Result<TlsAuthorities> authorities = TlsAuthorities::read(wanted.ca_file, files);
-  if (!authorities.ok()) return authorities.error();
-  made->authorities_ = *std::move(authorities);
-  if (wanted.certificate_file.empty()) {
-    made->anonymous_ = made->make();
-    return made;
-  }
   Result<std::unique_ptr<TlsIdentity>> identity = TlsIdentity::open(
-      {wanted.certificate_file, wanted.key_file, wanted.component},
-      [made = made.get()] { return made->make(); }, files, clock);
+      {wanted.certificate_file, wanted.key_file, wanted.ca_file, wanted.component},
+      [made = made.get()](const TlsAuthorities& trusted) { return made->make(trusted); }, files,
+      clock);
   if (!identity.ok()) return identity.error();
   made->identity_ = *std::move(identity);
   return made;
 }
 
-std::shared_ptr<SSL_CTX> TlsDialer::make() const {
+std::shared_ptr<SSL_CTX> TlsDialer::make(const TlsAuthorities& authorities) const {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   CHECK(context != nullptr);
   set_tls_protocol(*context);
@@ -177,14 +169,14 @@ std::shared_ptr<SSL_CTX> TlsDialer::make() const {
   CHECK(SSL_CTX_set_alpn_protos(context.get(),
                                 reinterpret_cast<const unsigned char*>(kTlsProtocols.data()),
                                 static_cast<unsigned>(kTlsProtocols.size())) == 0);
-  authorities_.set_trust(*context);
+  authorities.set_trust(*context);
   SSL_CTX_set_verify(context.get(), options_.verify_server ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
                      nullptr);
   return context;
 }
 
 std::unique_ptr<TlsSession> TlsDialer::new_session(int socket, const std::string& host) {
-  const std::shared_ptr<SSL_CTX> context = identity_ ? identity_->context() : anonymous_;
+  const std::shared_ptr<SSL_CTX> context = identity_->context();
   {
     MutexLock lock(mutex_);
     sessions_++;
@@ -194,17 +186,9 @@ std::unique_ptr<TlsSession> TlsDialer::new_session(int socket, const std::string
 }
 
 TlsDialer::Report TlsDialer::report() const {
-  Report report;
-  report.expires = WallTime::max();
-  if (identity_) {
-    const TlsIdentity::Report identity = identity_->report();
-    report.reloads = identity.reloads;
-    report.failed_reloads = identity.failed_reloads;
-    report.expires = identity.expires;
-  }
+  const TlsIdentity::Report identity = identity_->report();
   MutexLock lock(mutex_);
-  report.sessions = sessions_;
-  return report;
+  return {sessions_, identity.reloads, identity.failed_reloads, identity.expires};
 }
 
 }  // namespace rqlite::net

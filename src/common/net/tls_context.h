@@ -26,8 +26,7 @@ void set_tls_protocol(SSL_CTX& context);
 
 // The TLS configuration of a server port: TLS 1.2 or 1.3, and only HTTP/1.1 in ALPN.
 //
-// Each new session reloads the certificate and its key if their files have changed, as described at
-// TlsIdentity. The CA is read once.
+// Each new session reloads the files if they have changed, as described at TlsIdentity.
 //
 // Threads: any. Sessions must not outlive it.
 class TlsContext {
@@ -70,13 +69,11 @@ class TlsContext {
   TlsContext(Options options, const Clock& clock);
 
   // Creates a context that only lacks a certificate.
-  [[nodiscard]] std::shared_ptr<SSL_CTX> make() const;
+  [[nodiscard]] std::shared_ptr<SSL_CTX> make(const TlsAuthorities& authorities) const;
 
   const Options options_;
   const Clock& clock_;
-  // Constant after open().
-  TlsAuthorities authorities_;
-  std::unique_ptr<TlsIdentity> identity_;
+  std::unique_ptr<TlsIdentity> identity_;  // constant after open()
 
   mutable Mutex mutex_;
   Report report_ GUARDED_BY(mutex_);  // without the counts of identity_
@@ -86,8 +83,7 @@ class TlsContext {
 
 // The TLS configuration for connections to servers: TLS 1.2 or 1.3, and only HTTP/1.1 in ALPN.
 //
-// The certificate and its key are reloaded when their files change, as described at TlsIdentity;
-// the CA is read once. Threads: any. Sessions must not outlive it.
+// It reloads its files as TlsContext does. Threads: any. Sessions must not outlive it.
 class TlsDialer {
  public:
   struct Options {
@@ -123,13 +119,10 @@ class TlsDialer {
   explicit TlsDialer(Options options);
 
   // Creates a context that only lacks a certificate.
-  [[nodiscard]] std::shared_ptr<SSL_CTX> make() const;
+  [[nodiscard]] std::shared_ptr<SSL_CTX> make(const TlsAuthorities& authorities) const;
 
   const Options options_;
-  // Constant after open().
-  TlsAuthorities authorities_;
-  std::unique_ptr<TlsIdentity> identity_;  // null without a certificate
-  std::shared_ptr<SSL_CTX> anonymous_;     // used without a certificate
+  std::unique_ptr<TlsIdentity> identity_;  // constant after open()
 
   mutable Mutex mutex_;
   std::uint64_t sessions_ GUARDED_BY(mutex_) = 0;

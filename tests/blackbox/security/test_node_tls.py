@@ -6,7 +6,7 @@ import ssl
 import pytest
 
 from certificates import Authority, Pair
-from members import INSERT, TABLE, ids
+from members import INSERT, TABLE, Nodes, ids
 from node import HOST, eventually
 
 
@@ -91,6 +91,26 @@ def test_nodes_use_replaced_certificates(make_member, authority, home):
     nodes[2].start()
     nodes[2].client.must([INSERT, 3])
     assert nodes[0].rows("strong") == 3
+
+
+@pytest.mark.fast_elections
+def test_cluster_fails_over_after_a_change_of_the_authority(make_member, authority, home):
+    pair, trusted, new = Pair(home / "cert.pem", home / "key.pem"), home / "ca.pem", Authority(home, "new")
+    authority.issue("old").install(pair)
+    trusted.write_text(authority.certificate.read_text())
+    flags = ("-node-cert", pair.certificate, "-node-key", pair.key, "-node-ca-cert", trusted,
+             "-node-verify-client")
+    nodes = Nodes()
+    for _ in range(3):
+        nodes.append(make_member(*flags, first=nodes[0] if nodes else None))
+        nodes[-1].start()
+    trusted.write_text(authority.certificate.read_text() + new.certificate.read_text())
+    new.issue("new").install(pair)
+    trusted.write_text(new.certificate.read_text())
+    nodes.leader().kill()
+    nodes.leader().client.must(TABLE)
+    late = make_member("-join-attempts", "1", *tls(new, authority.issue("late")), first=nodes.leader())
+    assert late.fail_to_start()[0] == 1
 
 
 def test_refused_expired_certificate_is_logged(make_member, authority, home):

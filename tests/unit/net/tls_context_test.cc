@@ -275,13 +275,16 @@ TEST_F(TlsContextTest, AProblemIsToldOnce) {
                           EndsWith("the key in /key does not belong to the certificate in /cert")));
 }
 
-TEST_F(TlsContextTest, TheAuthorityIsReadOnce) {
+TEST_F(TlsContextTest, TheAuthorityIsReloadedUnlessItsFileIsInvalid) {
   const auto context = open_for_known_clients();
   put("/ca", stranger_.pem());
-  put(authority_.issue({"server 2"}));
   wait();
-  EXPECT_EQ(shake_hands(*context, client_with(authority_.issue({"fiona"}))), "ok");
+  EXPECT_NE(shake_hands(*context, client_with(authority_.issue({"fiona"}))), "ok");
+  put("/ca", "half a file");
+  wait();
+  EXPECT_EQ(shake_hands(*context, client_with(stranger_.issue({"fiona"}))), "ok");
   EXPECT_EQ(context->report().reloads, 1u);
+  EXPECT_EQ(context->report().failed_reloads, 1u);
 }
 
 // Files that are invalid from the start.
