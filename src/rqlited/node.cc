@@ -14,7 +14,6 @@
 #include "cluster/port/cluster.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
-#include "common/base/pause.h"
 #include "common/base/random.h"
 #include "common/json/json_tree.h"
 #include "rqlited/flags/node_options.h"
@@ -412,8 +411,6 @@ Status Node::put_away_if_removed() {
   if (!*removed) return {};
   log("store", "the data from before this node {} is now in {}",
       restores ? "handed over" : "was removed from its cluster", paths.put_away());
-  // The other members decide the same within two polls. This node must not join them again.
-  if (restores && !options_.is_alone()) (void)Pause(clock_).sleep(3s);
   return {};
 }
 
@@ -711,16 +708,20 @@ bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {
 }
 
 bool Node::resumes_after_handover() {
-  if (!restore_.is_abandoned()) return false;
-  FileSystem& files = posix_file_system();
-  Status status = files.replace_file(store_->paths().handed_over(), {});
-  if (status.ok()) {
-    status =
-        replica::decide_fresh_start(files, store_->paths(), store_->member().cluster_id()).status();
+  using Resume = restore::Service::Resume;
+  const Resume way = restore_.resume();
+  if (way == Resume::kNot) return false;
+  if (way == Resume::kByRestore) {
+    FileSystem& files = posix_file_system();
+    const snapshot::DatabaseFiles& paths = store_->paths();
+    Status status = files.replace_file(paths.handed_over(), {});
+    if (status.ok())
+      status = replica::decide_fresh_start(files, paths, store_->member().cluster_id()).status();
+    if (!status.ok()) fail_hard(status);
   }
-  warn("rqlited", "the cluster that took over is gone, so this node restores the backups{}",
-       status.ok() ? "" : ". That fails: " + status.text());
-  return status.ok();
+  // All writes are archived, and the other members may have stopped already.
+  stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
+  return true;
 }
 
 }  // namespace rqlite::rqlited

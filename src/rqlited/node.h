@@ -86,8 +86,8 @@ class Node final : private Drain::Node {
   // it and start a new Node, which joins that cluster. Call this often; blocks for seconds at most.
   bool has_old_cluster(const std::function<bool()>& stop_is_wanted);
 
-  // Whether the deployment that took over from this node has failed. Then stop it and start a new
-  // Node, which restores the storage. Call this often.
+  // Whether the deployment that took over from this node has failed. Then this node has stopped:
+  // start a new one, which takes writes again. Call this often.
   bool resumes_after_handover();
 
   // Finishes the accepted work (drain.h), and ends all threads (teardown.h). `leaves`: first

@@ -199,12 +199,12 @@ def start_cluster(container):
     return nodes
 
 
-def test_cluster_of_three_resumes_after_its_successor_has_died(container):
+def test_two_of_three_members_resume_after_their_successors_have_died(container):
     old = start_cluster(container)
     old[0].client.must(TABLE)
-    with Application(old) as application:
+    with Application(old[:2]) as application:
         application.await_writes()
-        for node in start_cluster(container):
+        for node in [*start_cluster(container), old.pop()]:
             node.kill()
         for node in old:
             eventually(node.is_ready, within=60)
@@ -212,7 +212,6 @@ def test_cluster_of_three_resumes_after_its_successor_has_died(container):
     for node in old:
         node.client.queue([], "wait")
     application.check(old[0])
-    assert len(old[0].client.send("GET", "/nodes").json) == 3
 
 
 def test_cluster_of_three_hands_over_the_queues_of_all_members(container):

@@ -9,7 +9,7 @@ namespace rqlite::http {
 
 // Estimates the bytes of memory that a request takes at its peak: while it is parsed, sent to the
 // other members and applied, and while its results are formatted. docs/reference/limits.md has the
-// numbers.
+// main numbers.
 //
 // It reads the body once, and builds nothing from it, so the answer is known before the memory is
 // needed. A body that is not valid gets an estimate, too, which covers its valid beginning. Rows

@@ -110,7 +110,8 @@ restore::Context restore_context(const Options& options, const Clock& clock,
           .identity_file = options.auto_backup_identity,
           .database = options.database,
           .has_history = options.history != Nanos::zero(),
-          .is_voter = !options.raft_non_voter};
+          .is_voter = !options.raft_non_voter,
+          .level_held = options.cluster_level_max};
 }
 
 Options::Duration heartbeat_timeout(const Options& options) {

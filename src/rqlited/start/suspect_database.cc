@@ -25,13 +25,15 @@ Result<bool> has_suspect_database(FileSystem& files, const snapshot::DatabaseFil
   const Status same = record->phase == snapshot::SnapshotRecord::Phase::kComplete
                           ? history::check_main(files, paths, *record, **main, checksum)
                           : Status();
-  if (!same.ok()) {
+  if (!same.ok() && record->state.members.size() > 1)
+    RETURN_IF_ERROR(files.replace_file(paths.suspect(), {}));
+  Result<bool> is_suspect = files.exists(paths.suspect());
+  if (!same.ok() || (is_suspect.ok() && *is_suspect)) {
     warn("snapshot",
          "{} was written to after this node's last snapshot, perhaps by another program",
          paths.main());
-    if (record->state.members.size() > 1) RETURN_IF_ERROR(files.replace_file(paths.suspect(), {}));
   }
-  return files.exists(paths.suspect());
+  return is_suspect;
 }
 
 Status clear_suspicion(port::Cluster& cluster, scrub::Scrubber& scrubber, const Clock& clock,
@@ -46,7 +48,7 @@ Status clear_suspicion(port::Cluster& cluster, scrub::Scrubber& scrubber, const 
   for (bool has_offered = false; member.is_suspect();) {
     if (!pause->sleep(100ms)) return member.has_data();
     const std::optional<replica::Leader> leader = member.leader();
-    if (!leader || store.integrity().awaits_replacement()) continue;
+    if (!leader || store.integrity().awaits_replacement() || !member.is_suspect()) continue;
     if (!leader->is_self) {
       const Awaited<Result<peer::NodeMeta>> asked(pause);
       cluster.ask_meta(leader->member.raft_address, 2s, asked.taker());

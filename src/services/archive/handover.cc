@@ -8,7 +8,7 @@
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
-#include "services/backup/succession.h"
+#include "services/archive/branches.h"
 
 namespace rqlite::archive {
 namespace {
@@ -32,8 +32,8 @@ std::string heartbeat_of(const std::string& marker) {
 }  // namespace
 
 Handover::Handover(const Bucket& bucket, Names names, const Clock& clock)
-    : storage_(bucket.storage()),
-      backup_name_(bucket.name()),
+    : bucket_(bucket),
+      storage_(bucket.storage()),
       folder_(bucket.root() + bucket.prefix_of("handover") + "nodes/"),
       names_(std::move(names)),
       clock_(clock),
@@ -88,11 +88,18 @@ Status Handover::write_owner() {
 Status Handover::claim() {
   const Result<std::optional<OwnerObject>> owner = read_owner();
   if (!owner.ok()) return owner.error();
-  if (*owner && (*owner)->database != names_.database) {
+  std::string database = *owner ? (*owner)->database : "";
+  if (!*owner) {
+    const auto last = backup::last_backup(storage_, bucket_.name(), true);
+    if (!last.ok()) return last.error();
+    if (*last) database = (*last)->version.database;
+  }
+  if (!database.empty() && database != names_.database &&
+      std::ranges::count(names_.replaced, database) == 0) {
     return invalid(fmt::format(
-        R"(this node is for database "{}", but the storage is that of "{}". To rename a database, )"
-        "stop it and delete {}{}",
-        names_.database, (*owner)->database, folder_, kOwnerName));
+        R"(this node is for database "{0}", but the storage is that of "{1}". To rename a database, )"
+        R"(set "replaces": "{1}" in the file of -auto-backup)",
+        names_.database, database));
   }
   RETURN_IF_ERROR(put_marker());
   return write_owner();
@@ -112,7 +119,7 @@ Status Handover::keep_heartbeat(bool is_new) {
 
 Status Handover::claim_if_backups_are_own() {
   const Result<std::optional<backup::Stored>> last =
-      backup::last_backup(storage_, backup_name_, true);
+      backup::last_backup(storage_, bucket_.name(), true);
   if (!last.ok()) return last.error();
   return !*last || (*last)->version.cluster == names_.cluster ? write_owner() : Status();
 }
@@ -230,6 +237,7 @@ Status Handover::remove_marker(std::uint64_t beat) {
 }
 
 Status Handover::watch_owner() {
+  is_abandoned_ = false;
   // After an error, the time begins again: the owner may share the outage.
   const TimePoint seen_at = std::exchange(owner_seen_at_, std::nullopt).value_or(clock_.now());
   const Result<std::optional<OwnerObject>> owner = read_owner();
@@ -247,8 +255,46 @@ Status Handover::watch_owner() {
   }
   is_alive |= std::exchange(owners_heartbeats_, heartbeats) != heartbeats && !markers->empty();
   owner_seen_at_ = is_alive ? clock_.now() : seen_at;
-  is_abandoned_ = clock_.now() - *owner_seen_at_ >= kDeadAfter;
+  is_abandoned_ =
+      clock_.now() - *owner_seen_at_ >= kDeadAfter || (*owner)->cluster == names_.cluster;
   return {};
+}
+
+Result<bool> Handover::has_writes_of(const backup::Version& last,
+                                     const std::optional<backup::Origin>& origin) {
+  if (last.cluster == names_.cluster) return true;
+  if (!origin || !origin->end || last != origin->last_backup) return false;
+  // The origin may have taken the storage back meanwhile.
+  const auto segments = bucket_.segments(origin->end->cluster, origin->end->index + 1);
+  const auto changed_at =
+      segments.ok() ? bucket_.last_change_in(*segments, INT64_MAX) : segments.error();
+  return changed_at.ok() ? Result<bool>(*changed_at == 0) : changed_at.error();
+}
+
+Result<Handover::Resume> Handover::resume(Sleeper& sleeper,
+                                          const std::optional<backup::Origin>& origin) {
+  // Twice, because a cluster that only seemed to be gone archives its writes during take().
+  for (const bool is_owner : {false, true}) {
+    const auto last = backup::last_backup(storage_, bucket_.name(), true);
+    if (!last.ok()) return last.error();
+    const backup::Version version = *last ? (*last)->version : backup::Version{0, names_.cluster};
+    const Result<bool> has_all = has_writes_of(version, origin);
+    if (!has_all.ok()) return has_all.error();
+    if (!*has_all) {
+      if (is_owner) RETURN_IF_ERROR(remove_marker(beat_));
+      const Result<std::vector<Link>> links = read_links(bucket_);
+      if (!links.ok()) return links.error();
+      const std::set<std::string> relatives = relatives_of(version.cluster, *links);
+      const bool is_related = relatives.contains(names_.cluster) ||
+                              (origin && relatives.contains(origin->last_backup.cluster));
+      return is_related ? Resume::kByRestore : Resume::kNot;
+    }
+    if (is_owner) break;
+    beat_ = 0;  // the next start takes this marker over
+    next_heartbeat_ = {};
+    RETURN_IF_ERROR(take(sleeper, Nanos::zero()));
+  }
+  return Resume::kWithData;
 }
 
 }  // namespace rqlite::archive

@@ -10,6 +10,7 @@
 #include "common/base/pause.h"
 #include "common/base/result.h"
 #include "services/archive/bucket.h"
+#include "services/backup/succession.h"
 
 namespace rqlite::archive {
 
@@ -57,7 +58,8 @@ class Handover {
     std::string cluster;
     std::string member;
     std::string database;  // -database
-    // Clusters whose storage this one takes without a restore, by the operator's will.
+    // By the operator's will: clusters whose storage this one takes without a restore, and a
+    // former name of the database.
     std::vector<std::string> replaced = {};
   };
   // The bucket's storage and `clock` must outlive *this.
@@ -80,8 +82,18 @@ class Handover {
 
   // Whether the next cluster has not waited for this node, and so may lack its last writes.
   [[nodiscard]] bool has_missed() const { return has_missed_; }
-  // Whether this node has handed over, and the owner has been gone for kDeadAfter.
+  // Whether this node has handed over, and the owner has been gone for kDeadAfter, or is its own
+  // cluster again.
   [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
+
+  enum class Resume : std::uint8_t {
+    kNot,        // the last backup is of an unrelated cluster
+    kWithData,   // no other cluster has stored later writes, and this one is the owner again
+    kByRestore,  // a later cluster has all writes of this one, and more
+  };
+  // How an abandoned node can take writes again, after a new start. `origin`: what its cluster has
+  // restored, if anything.
+  Result<Resume> resume(Sleeper& sleeper, const std::optional<backup::Origin>& origin);
 
  private:
   struct OwnerObject {
@@ -101,10 +113,13 @@ class Handover {
   // Notes a missed handover if a new cluster has deleted the marker.
   Status remove_marker(std::uint64_t beat);
   Status watch_owner();
+  // Whether this cluster has all writes of the one that has stored the backup `last`.
+  Result<bool> has_writes_of(const backup::Version& last,
+                             const std::optional<backup::Origin>& origin);
   [[nodiscard]] std::string marker(std::uint64_t beat) const;
 
+  const Bucket bucket_;
   backup::Storage& storage_;
-  const std::string backup_name_;
   const std::string folder_;
   const Names names_;
   const Clock& clock_;

@@ -93,13 +93,16 @@ Status may_replace(const Stored& stored, const Claim& claim) {
 }
 
 Status check_name(const Version& last, const Claim& claim) {
-  if (last.database.empty() || last.database == claim.database || last.database == claim.replaces)
+  if (last.database.empty() || last.database == claim.database) return {};
+  if (claim.replaces == last.database || (!last.cluster.empty() && claim.replaces == last.cluster))
     return {};
+  // One value must satisfy may_follow(), too.
+  const bool needs_id = last.cluster != claim.cluster && !is_origin(last, claim);
   return {Code::kFailed,
-          fmt::format(R"(the backups there are of the database "{0}", and this node is for "{1}". )"
+          fmt::format(R"(the backups there are of the database "{}", and this node is for "{}". )"
                       R"(Give it a storage of its own. If you have renamed the database, set )"
-                      R"("replaces": "{0}" in the file of -auto-backup)",
-                      last.database, claim.database)};
+                      R"("replaces": "{}" in the file of -auto-backup)",
+                      last.database, claim.database, needs_id ? last.cluster : last.database)};
 }
 
 Status may_follow(const Version& last, const Claim& claim) {

@@ -72,7 +72,7 @@ bool AutoRestore::has_archive_of_other_sqlite() const {
 }
 
 bool AutoRestore::restores_all_of(const HandoverService& handover) {
-  if (!is_wanted() || !context_.is_voter || (!config_ && !read_config().ok())) return false;
+  if (!is_wanted() || (!config_ && !read_config().ok())) return false;
   return handover.is_for(config_->place) && config_->takes_all() && !config_->continue_on_failure;
 }
 

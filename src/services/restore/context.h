@@ -36,6 +36,7 @@ struct Context {
   std::string database = {};       // -database
   bool has_history = true;
   bool is_voter = true;
+  std::uint64_t level_held = 0;  // -cluster-level-max
 };
 
 // The node once its store is open. Its parts must outlive Service::stop(). Any thread may call the

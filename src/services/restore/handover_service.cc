@@ -79,7 +79,7 @@ void HandoverService::run() {
   for (TimePoint next = clock_.now(); !pause_->wait(is_stopping, next) && !pause_->is_stopped();) {
     const TimePoint began = clock_.now();
     find_cluster(taken_for, has_parts);
-    const Status status = handover_ && has_parts ? handover_->poll(*this) : Status();
+    const Status status = handover_ && has_parts ? poll() : Status();
     if (!status.ok() && !is_failing && !pause_->is_stopped()) {
       warn("uploader", "cannot take part in a handover through {} yet: {}", place_, status.text());
     }
@@ -89,7 +89,6 @@ void HandoverService::run() {
     if (handover_) {
       // At worst, the cluster before takes over again, as any new one may.
       (void)handover_->keep_heartbeat(began < restored_at + kHeartbeatsFor);
-      is_abandoned_ = handover_->is_abandoned();
     }
     next = later(began, handover_ && has_parts ? Handover::kPollEvery : kLookAtNodeEvery);
   }
@@ -97,6 +96,20 @@ void HandoverService::run() {
   // After a failure, the next cluster only waits longer.
   if (handover_ && leaves.value_or(false)) (void)handover_->leave();
   pause_->change([this] { has_ended_ = true; });
+}
+
+Status HandoverService::poll() {
+  if (resume_.load() == Resume::kWithData) return {};
+  const Status status = handover_->poll(*this);
+  if (!status.ok() || !handover_->is_abandoned()) {
+    resume_ = std::nullopt;
+    return status;
+  }
+  if (resume_.load()) return {};
+  const auto origin = backup::Origin::parse(parts_->node.store.view().restored().origin);
+  const Result<Resume> resume = handover_->resume(storage_.sleeper(), origin);
+  if (resume.ok()) resume_ = *resume;
+  return resume.status();
 }
 
 void HandoverService::find_cluster(const std::string& taken_for, bool has_parts) {

@@ -20,7 +20,7 @@ namespace rqlite::restore {
 // Connects archive::Handover to a node, for the key "handover" of -auto-backup.
 //
 // Threads: its own, "handover". The main thread calls start() and stop(), that of the restore
-// take(), and any is_superseded() and is_abandoned().
+// take(), and any is_superseded() and resume().
 class HandoverService final : private archive::Handover::Node {
  public:
   // `names` lacks the cluster. `context` must outlive *this.
@@ -47,13 +47,15 @@ class HandoverService final : private archive::Handover::Node {
   // Whether another cluster has taken over.
   [[nodiscard]] bool is_superseded() const { return is_superseded_; }
   // archive::Handover documents these. Ask has_missed() after stop().
-  [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
+  using Resume = archive::Handover::Resume;
+  [[nodiscard]] std::optional<Resume> resume() const { return resume_; }  // nullopt: not abandoned
   [[nodiscard]] bool has_missed() const { return handover_ && handover_->has_missed(); }
 
  private:
   void run();
   // Sets `handover_` once the node has a cluster that has claimed the storage or has its data.
   void find_cluster(const std::string& taken_for, bool has_parts);
+  Status poll();
   void end_writes(const std::string& why) override;
   Status archive_writes(TimePoint deadline) override;
 
@@ -65,7 +67,7 @@ class HandoverService final : private archive::Handover::Node {
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
   std::atomic<bool> is_superseded_{false};
-  std::atomic<bool> is_abandoned_{false};
+  std::atomic<std::optional<Resume>> resume_;
 
   // Guarded by the lock of `pause_`.
   std::string taken_for_;  // the cluster for which take() has succeeded

@@ -27,8 +27,23 @@ void Service::start() {
                  [this] { return handover_ && handover_->is_superseded(); });
 }
 
-bool Service::is_abandoned() {
-  return handover_ && handover_->is_abandoned() && restore_.restores_all_of(*handover_);
+Service::Resume Service::resume() {
+  const std::optional<Resume> way = handover_ ? handover_->resume() : std::nullopt;
+  if (!way) return Resume::kNot;
+  // Members cannot agree to drop their data: one that did would join the others again.
+  const bool is_alone = node_->store.member().membership().entries().size() == 1;
+  if (*way == Resume::kWithData ||
+      (*way == Resume::kByRestore && is_alone && restore_.restores_all_of(*handover_))) {
+    warn("uploader", "the cluster that took over is gone, so this node {}",
+         *way == Resume::kWithData ? "takes writes again" : "restores its backup");
+    return *way;
+  }
+  if (!std::exchange(has_said_why_, true)) {
+    warn("uploader",
+         "the cluster that took over is gone, but has stored writes. Replace this cluster with "
+         "one that restores the right data");
+  }
+  return Resume::kNot;
 }
 
 bool Service::end_handover(bool is_drained, bool had_cluster) {

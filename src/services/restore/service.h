@@ -39,9 +39,10 @@ class Service {
   // Blocks until the cluster has its data or a stop is requested, and then begins the backups.
   void start();
 
-  // Whether the node should drop its data and restore again: it has handed over, its successor is
-  // gone, and its own -auto-restore would get all writes of both.
-  [[nodiscard]] bool is_abandoned();
+  // Whether and how the node should start again, because it has handed over and its successor is
+  // gone. Call this often.
+  using Resume = HandoverService::Resume;
+  [[nodiscard]] Resume resume();
 
   // Returns the archive that the stop must complete, or null if there is none.
   FinalUpload* begin_stop() { return final_upload_ = backups_.begin_stop(); }
@@ -67,6 +68,7 @@ class Service {
   std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
   AutoRestore restore_{context_};
   FinalUpload* final_upload_ = nullptr;
+  bool has_said_why_ = false;  // it cannot resume
 };
 
 }  // namespace rqlite::restore

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import signal
 import sqlite3
 import subprocess
@@ -154,6 +155,45 @@ def test_old_container_resumes_with_the_writes_of_a_successor_that_is_gone(end, 
     assert old.stop() == 0
     assert not list(old.data.glob("removed*"))
     assert len(restored(flags[1])) == 3
+
+
+def test_failed_container_that_returns_does_not_hide_later_writes_of_its_origin(start, documented, home):
+    flags = documented(directory(home / "b"))
+    old = start(flags)
+    archive(old, TABLE)
+    new = start(flags)
+    assert new.stop() == 0
+    eventually(old.is_ready, within=60)
+    rows = archive(old, [INSERT, "a"])
+    assert old.stop() == 0
+    new.launch()
+    new.await_log("restores its backup")
+    eventually(new.is_ready)
+    assert new.client.rows(SELECT) == rows
+
+
+def test_old_container_keeps_its_data_if_the_storage_has_lost_it(start, documented, home):
+    flags = documented(directory(home / "b"))
+    old = start(flags)
+    rows = archive(old, TABLE, [INSERT, "a"])
+    for path in [*home.glob("b/*_db.sqlite"), *home.glob("b/history/*")]:
+        if "handover" not in path.name:
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    assert start(flags).stop() == 0
+    eventually(old.is_ready, within=60)
+    assert old.client.rows(SELECT) == rows
+    rows = archive(old, [INSERT, "b"])
+    assert restored(flags[1]) == rows
+
+
+def test_held_container_refuses_an_archive_of_a_higher_level(start, make_node, documented, home):
+    flags = documented(directory(home / "b"))
+    old = start(flags)
+    archive(old, TABLE)
+    for own in flags, flags[:2]:
+        code, log = make_node(*own, "-cluster-level-max", "6").fail_to_start()
+        assert code == 1 and "the archive needs cluster level 7" in log
+    archive(old, [INSERT, "a"])
 
 
 def test_container_that_has_missed_the_handover_says_where_its_writes_are(start, documented, home):

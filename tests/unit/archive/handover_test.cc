@@ -4,11 +4,13 @@
 #include <gtest/gtest.h>
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "backup/fake_storage.h"
 #include "fakes/fake_clock.h"
+#include "services/archive/branches.h"
 
 namespace rqlite::archive {
 namespace {
@@ -44,6 +46,12 @@ class HandoverTest : public ::testing::Test, private Sleeper {
     return status.ok() ? std::to_string(slept_ / 1s) : status.text();
   }
 
+  Handover::Resume resume(
+      Container& old, std::function<void()> meanwhile = [] {},
+      const std::optional<backup::Origin>& origin = {}) {
+    meanwhile_ = std::move(meanwhile);
+    return *old.handover.resume(*this, origin);
+  }
   // Returns the seconds until `old` finds its successor gone, at most 60.
   int abandoned_after(Container& old, const std::function<void()>& meanwhile = [] {}) {
     int seconds = 0;
@@ -228,6 +236,48 @@ TEST_F(HandedOverTest, SuccessorLivesAsLongAsAnyOfItsMembers) {
             60);
   EXPECT_TRUE(second.handover.leave().ok());
   EXPECT_LE(abandoned_after(old_), 11);
+}
+
+TEST_F(HandedOverTest, ClusterTakesTheStorageBackUnlessItsSuccessorHasStoredABackup) {
+  storage_.add("p/20200101000000_db", {7, "origin"});
+  EXPECT_EQ(resume(
+                old_, [] {}, backup::Origin{{3, "origin"}, backup::Version{3, "origin"}}),
+            Handover::Resume::kByRestore);
+  Container second = container("a", "2");
+  EXPECT_TRUE(second.poll().ok());
+  EXPECT_EQ(resume(
+                old_, [] {}, backup::Origin{{7, "origin"}, backup::Version{9, "origin"}}),
+            Handover::Resume::kWithData);
+  EXPECT_EQ(abandoned_after(second), 0);
+  Container restarted = container("a");
+  EXPECT_TRUE(restarted.poll().ok() && next_.poll().ok());
+  EXPECT_EQ(restarted.refusal, "");
+  EXPECT_TRUE(next_.handover.has_missed());
+}
+
+TEST_F(HandedOverTest, ClusterRestoresOnlyABackupThatContinuesIt) {
+  storage_.add("p/20200101000000_db", {7, "b"});
+  EXPECT_EQ(resume(old_), Handover::Resume::kNot) << "b has begun empty";
+  EXPECT_TRUE(put_link(bucket_, {1, "b", "a", 5}).ok());
+  EXPECT_EQ(resume(old_), Handover::Resume::kByRestore);
+  EXPECT_EQ(storage_.objects["p/history/" + bucket_.prefix_of("handover") + "nodes/owner"],
+            "b shop\n");
+}
+
+TEST_F(HandedOverTest, SuccessorThatOnlySeemedToBeGoneKeepsItsWrites) {
+  const auto wake = [this] {
+    storage_.add("p/20200101000000_db", {7, "b"});
+    EXPECT_TRUE(put_link(bucket_, {1, "b", "a", 5}).ok() && next_.poll().ok());
+  };
+  EXPECT_EQ(resume(old_, wake), Handover::Resume::kByRestore);
+}
+
+TEST_F(HandoverTest, RenameNeedsReplacesEvenWithoutAnOwner) {
+  storage_.add("p/20200101000000_db", {7, "a", {}, "old"});
+  Container unaware = container("b");
+  Container renamed(bucket_, clock_, {"c", "1", "shop", {"old"}});
+  EXPECT_THAT(take(unaware), HasSubstr(R"("replaces": "old")"));
+  EXPECT_EQ(take(renamed), "0");
 }
 
 TEST_F(HandedOverTest, OutageDoesNotMakeTheSuccessorGone) {

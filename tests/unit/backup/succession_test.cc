@@ -55,6 +55,10 @@ TEST(SuccessionTest, OnlyTheOperatorLetsADatabaseContinueBackupsOfAnotherName) {
     EXPECT_THAT(check_name({5, cluster, {}, "shop"}, staging).text(),
                 HasSubstr(R"("replaces": "shop")"));
   }
+  EXPECT_THAT(check_name({5, "loaded", {}, "shop"}, staging).text(),
+              HasSubstr(R"("replaces": "loaded")"));
+  staging.replaces = "loaded";
+  EXPECT_TRUE(check_name({5, "loaded", {}, "shop"}, staging).ok());
   staging.replaces = "shop";
   EXPECT_TRUE(check_name({5, "mine", {}, "shop"}, staging).ok());
 }
