@@ -249,7 +249,7 @@ TEST_F(HandedOverTest, ClusterTakesTheStorageBackUnlessItsSuccessorHasStoredABac
                 old_, [] {}, backup::Origin{{7, "origin"}, backup::Version{9, "origin"}}),
             Handover::Resume::kWithData);
   EXPECT_EQ(abandoned_after(second), 0);
-  Container restarted = container("a");
+  Container restarted = container("a", "3");
   EXPECT_TRUE(restarted.poll().ok() && next_.poll().ok());
   EXPECT_EQ(restarted.refusal, "");
   EXPECT_TRUE(next_.handover.has_missed());
