@@ -1,9 +1,9 @@
 #include "rqlited/start/suspect_database.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
-#include <utility>
 
 #include "common/base/log.h"
 #include "common/base/pause.h"
@@ -43,22 +43,29 @@ Status clear_suspicion(port::Cluster& cluster, scrub::Scrubber& scrubber, const 
   if (!store.options().is_suspect) return {};
   const auto pause = std::make_shared<Pause>(clock);
   const std::stop_callback on_stop(stop, [&pause] { pause->stop(); });
-  TimePoint next_scrub;
-  // Before each scrub, this node offers the leadership to another member, which may be sound.
-  for (bool has_offered = false; member.is_suspect();) {
+  const auto is_sound = [&](const snapshot::Member& other) {
+    const Awaited<Result<peer::NodeMeta>> asked(pause);
+    cluster.ask_meta(other.raft_address, 2s, asked.taker());
+    const auto meta = asked.wait_until(TimePoint::max());
+    return meta && meta->ok() && !(*meta)->is_suspect;
+  };
+  const auto takes_over = [&](const auto& each) {
+    if (!each.second.votes || !is_sound(each.second.member)) return false;
+    const Awaited<Status> transferred(pause);
+    cluster.members().hand_over(each.second.member.node_id, transferred.taker());
+    return transferred.wait_until(TimePoint::max()).value_or(Status()).ok();
+  };
+  FileSystem& files = store.directory().files();
+  for (TimePoint next_scrub; member.is_suspect();) {
     if (!pause->sleep(100ms)) return member.has_data();
-    const std::optional<replica::Leader> leader = member.leader();
-    if (!leader || store.integrity().awaits_replacement() || !member.is_suspect()) continue;
-    if (!leader->is_self) {
-      const Awaited<Result<peer::NodeMeta>> asked(pause);
-      cluster.ask_meta(leader->member.raft_address, 2s, asked.taker());
-      const auto meta = asked.wait_until(TimePoint::max());
-      if (meta && meta->ok() && !(*meta)->is_suspect) store.integrity().replace_suspect();
-    } else if (!std::exchange(has_offered, true)) {
-      const Awaited<Status> transferred(pause);
-      cluster.members().hand_over("", transferred.taker());
-      (void)transferred.wait_until(TimePoint::max());
-    } else if (clock.now() >= next_scrub) {
+    if (store.integrity().awaits_replacement() || !member.is_suspect()) continue;
+    if (const Result<bool> is_marked = files.exists(store.paths().suspect());
+        is_marked.ok() && !*is_marked) {
+      store.integrity().trust();
+    } else if (const auto leader = member.leader(); leader && !leader->is_self) {
+      if (is_sound(leader->member)) store.integrity().replace_suspect();
+    } else if (leader && std::ranges::none_of(member.membership().entries(), takes_over) &&
+               clock.now() >= next_scrub) {
       const Awaited<Status> compared(pause);
       scrubber.begin(compared.taker(), /*repairs=*/false);
       const Status same = compared.wait_until(TimePoint::max()).value_or(member.has_data());
@@ -66,13 +73,12 @@ Status clear_suspicion(port::Cluster& cluster, scrub::Scrubber& scrubber, const 
       if (same.ok() || stop.stop_requested()) continue;
       warn("store",
            "cannot confirm this node's database: {}. If no member gets ready, delete raft/suspect "
-           "of the one with the right data, and restart it",
+           "of the one with the right data",
            same.text());
       next_scrub = clock.now() + 10s;
-      has_offered = false;
     }
   }
-  return store.directory().files().remove(store.paths().suspect());
+  return files.remove(store.paths().suspect());
 }
 
 }  // namespace rqlite::rqlited

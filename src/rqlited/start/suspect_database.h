@@ -17,6 +17,7 @@ namespace rqlite::rqlited {
 //
 // - It has got the database of a leader that is no suspect.
 // - It leads, and a majority has the same rows, while no member that answers has others.
+// - The operator has deleted its mark.
 //
 // So suspects never outvote a sound member. A mark on disk keeps the suspicion over a restart.
 

@@ -1,5 +1,6 @@
 """POST /scrub and -raft-scrub-int: members compare their databases."""
 
+import os
 import re
 
 import pytest
@@ -53,8 +54,11 @@ def change_byte(find):
 
 
 def change_behind_its_back(node, change):
+    """As a failing disk does it, so that the file's time shows nothing."""
     assert node.stop() == 0, node.log()
+    before = (node.data / "db.sqlite").stat()
     change(node.data / "db.sqlite")
+    os.utime(node.data / "db.sqlite", ns=(before.st_atime_ns, before.st_mtime_ns))
     node.start()
 
 

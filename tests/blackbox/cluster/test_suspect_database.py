@@ -93,7 +93,5 @@ def test_operator_chooses_among_suspects_that_differ(stopped):
     launch(nodes)
     eventually(lambda: any("the members differ" in node.log() for node in nodes))
     assert not any(node.is_ready() for node in nodes)
-    nodes[0].stop()
     (nodes[0].data / "raft/suspect").unlink()
-    nodes[0].launch()
     await_right_rows(nodes)

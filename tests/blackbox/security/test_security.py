@@ -92,13 +92,13 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
 def test_vacuum_into_writes_into_no_members_data(trio):
     leader = trio.leader()
     other = next(node for node in trio if node is not leader)
-    leader.client.execute([f"VACUUM INTO '{other.data}/raft.db'"])
+    leader.client.execute([f"VACUUM INTO '{other.data}/copy.db'"])
     eventually(lambda: "the file is in the data directory" in other.log())
 
 
 def test_vacuum_into_without_flag_writes_backups_outside_of_the_data(node, home):
     for number, path in enumerate(["/db/execute", "/db/execute?queue&wait", "/db/request"]):
-        for file, is_allowed in [(home / f"{number}.sqlite", True), (node.data / "raft.db", False)]:
+        for file, is_allowed in [(home / f"{number}.sqlite", True), (node.data / "copy.db", False)]:
             reply = node.client.send("POST", path, [f"VACUUM INTO '{file}'"])
             assert ("error" not in reply.text, file.exists()) == (is_allowed, is_allowed)
 
