@@ -190,6 +190,12 @@ Result<bool> ArchiveService::may_fork(backup::Storage& storage, const std::strin
   return relatives_of(other, *links).contains(origin);
 }
 
+Result<bool> ArchiveService::is_related(backup::Storage& storage, const std::string& other) {
+  const Result<std::vector<Link>> links = read_links(Bucket(storage, bucket_.name()));
+  if (!links.ok()) return links.error();
+  return relatives_of(other, *links).contains(deps_.database.version().cluster);
+}
+
 void ArchiveService::after_backup(backup::Storage& storage, const std::string& name, bool prunes) {
   {
     MutexLock lock(archiver_mutex_);

@@ -64,6 +64,7 @@ class ArchiveService final : public backup::Archive {
   Status before_backup(const std::string& name, const std::string& sha256, bool is_extra,
                        const std::optional<backup::Version>& continued) override;
   Result<std::vector<std::string>> backups_of_branches(backup::Storage& storage) override;
+  Result<bool> is_related(backup::Storage& storage, const std::string& other) override;
   Result<bool> may_fork(backup::Storage& storage, const std::string& origin,
                         const std::string& other) override;
   void after_backup(backup::Storage& storage, const std::string& name, bool prunes) override;

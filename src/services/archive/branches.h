@@ -47,6 +47,8 @@ struct Branch {
   // Without a fork, only the newest cluster is.
   [[nodiscard]] bool is_open() const { return changed_at != 0; }
 };
+// A start looks for forks among the clusters of this many earlier restores.
+inline constexpr std::size_t kLinksChecked = 8;
 // The clusters of the newest links, each of which costs a few requests.
 Result<std::vector<Branch>> find_branches(const Bucket& bucket, std::size_t links_max = SIZE_MAX);
 

@@ -94,7 +94,8 @@ Status Handover::claim() {
     if (!last.ok()) return last.error();
     if (*last) database = (*last)->version.database;
   }
-  if (!database.empty() && database != names_.database &&
+  // A node that resumes has checked whose writes the storage has.
+  if (!has_handed_over_ && !database.empty() && database != names_.database &&
       std::ranges::count(names_.replaced, database) == 0) {
     return invalid(fmt::format(
         R"(this node is for database "{0}", but the storage is that of "{1}". To rename a database, )"
@@ -187,6 +188,7 @@ Status Handover::poll(Node& node) {
   if (!*owner) return claim_if_backups_are_own();
   if ((*owner)->cluster == names_.cluster) {
     is_exposed_ = false;
+    has_owned_ = true;
     return {};
   }
   if (std::ranges::count(names_.replaced, (*owner)->cluster) > 0) return write_owner();
@@ -210,6 +212,12 @@ Status Handover::hand_over(Node& node) {
     RETURN_IF_ERROR(remove_marker(beat_));
     beat_++;
     return archived;
+  }
+  if (!has_owned_) {
+    // After a crash, it may have had writes that no cluster has waited for.
+    const Result<bool> is_fork = has_forked();
+    if (!is_fork.ok()) return is_fork.error();
+    has_missed_ |= *is_fork;
   }
   RETURN_IF_ERROR(leave());
   has_handed_over_ = true;
@@ -260,6 +268,12 @@ Status Handover::watch_owner() {
   return {};
 }
 
+Result<bool> Handover::has_forked() {
+  const Result<std::vector<Branch>> branches = find_branches(bucket_, kLinksChecked);
+  if (!branches.ok()) return branches.error();
+  return std::ranges::count_if(*branches, &Branch::is_open) > 1;
+}
+
 Result<bool> Handover::has_writes_of(const backup::Version& last,
                                      const std::optional<backup::Origin>& origin) {
   if (last.cluster == names_.cluster) return true;
@@ -280,8 +294,11 @@ Result<Handover::Resume> Handover::resume(Sleeper& sleeper,
     const backup::Version version = *last ? (*last)->version : backup::Version{0, names_.cluster};
     const Result<bool> has_all = has_writes_of(version, origin);
     if (!has_all.ok()) return has_all.error();
-    if (!*has_all) {
+    const Result<bool> is_fork = has_forked();
+    if (!is_fork.ok()) return is_fork.error();
+    if (*is_fork || !*has_all) {
       if (is_owner) RETURN_IF_ERROR(remove_marker(beat_));
+      if (*is_fork) return Resume::kNot;
       const Result<std::vector<Link>> links = read_links(bucket_);
       if (!links.ok()) return links.error();
       const std::set<std::string> relatives = relatives_of(version.cluster, *links);

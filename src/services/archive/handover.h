@@ -80,6 +80,7 @@ class Handover {
   // For a node that stops with all its writes archived: the next cluster need not wait.
   Status leave();
 
+  [[nodiscard]] bool is_owner() const { return has_owned_ && !has_ended_writes_; }
   // Whether the next cluster has not waited for this node, and so may lack its last writes.
   [[nodiscard]] bool has_missed() const { return has_missed_; }
   // Whether this node has handed over, and the owner has been gone for kDeadAfter, or is its own
@@ -87,7 +88,7 @@ class Handover {
   [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
 
   enum class Resume : std::uint8_t {
-    kNot,        // the last backup is of an unrelated cluster
+    kNot,        // the archive has forked, or the last backup is of an unrelated cluster
     kWithData,   // no other cluster has stored later writes, and this one is the owner again
     kByRestore,  // a later cluster has all writes of this one, and more
   };
@@ -113,6 +114,7 @@ class Handover {
   // Notes a missed handover if a new cluster has deleted the marker.
   Status remove_marker(std::uint64_t beat);
   Status watch_owner();
+  Result<bool> has_forked();
   // Whether this cluster has all writes of the one that has stored the backup `last`.
   Result<bool> has_writes_of(const backup::Version& last,
                              const std::optional<backup::Origin>& origin);
@@ -129,6 +131,7 @@ class Handover {
   std::uint64_t beat_ = 0;
   bool has_handed_over_ = false;
   bool is_exposed_ = false;  // it has taken writes without a marker since it last was the owner
+  bool has_owned_ = false;   // since the start of this process
   bool has_missed_ = false;
   Nanos read_timeout_;
   TimePoint next_heartbeat_;

@@ -16,9 +16,6 @@ namespace {
 
 using History = backup::RestoreConfig::History;
 
-// A restore looks for forks among the clusters of this many earlier restores.
-constexpr std::size_t kLinksChecked = 8;
-
 // The newest base of `cluster`, or of any if that is empty, from which the goal lies ahead.
 const Object* newest_base(const Bucket::Inventory& found, const Goal& goal,
                           const std::string& cluster) {

@@ -30,6 +30,8 @@ class Archive {
   // cluster `other` is a relative of that origin.
   virtual Result<bool> may_fork(Storage& storage, const std::string& origin,
                                 const std::string& other) = 0;
+  // Whether restores connect this cluster with the cluster `other`.
+  virtual Result<bool> is_related(Storage& storage, const std::string& other) = 0;
   // The backup `name` is stored. `prunes`: `keep` has deleted old ones.
   virtual void after_backup(Storage& storage, const std::string& name, bool prunes) = 0;
 

@@ -66,7 +66,7 @@ std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
       service->config_,
       Uploader::Dependencies{*service->database_, *service->storage_, deps.files, deps.clock,
                              service->pause_, deps.origins, deps.scratch_path, deps.forks_path,
-                             deps.archive, deps.is_superseded, deps.recovered_from, deps.name});
+                             deps.archive, deps.storage_owner, deps.recovered_from, deps.name});
   service->verifier_ = std::make_unique<Verifier>(
       service->config_, Verifier::Dependencies{*service->database_,
                                                *service->storage_,

@@ -49,7 +49,7 @@ class BackupService {
     std::string owner;                         // as in DirectoryStorage
     std::string forks_path = {};               // as in Uploader
     Archive* archive = nullptr;                // as in Uploader
-    std::function<bool()> is_superseded;       // as in Uploader
+    std::function<Owner()> storage_owner;      // as in Uploader
     std::vector<Version> recovered_from = {};  // as in Claim
     std::string name = {};                     // of the database
   };

@@ -149,7 +149,7 @@ std::optional<std::chrono::nanoseconds> Uploader::watch() {
 }
 
 void Uploader::check() {
-  if (!leads() || deps_.is_superseded()) return;
+  if (!leads() || deps_.owner() == Owner::kAnother) return;
   const Version version = deps_.database.version();
   count([](UploadReport& report) { report.checks++; });
   if (version.index == 0) return skip(&UploadReport::skipped);
@@ -204,8 +204,14 @@ Status Uploader::may_store(const Result<std::optional<Stored>>& last, const Clai
   if ((*last)->is_stray) return {};
   if (!config_.timestamp) return may_replace(**last, claim);
   Status follows = may_follow((*last)->version, claim);
-  if (follows.ok() || deps_.archive == nullptr || !claim.origin || !claim.origin->end)
-    return follows;
+  if (follows.ok() || deps_.archive == nullptr) return follows;
+  // The owner of the storage goes on after the late backup of a failed successor.
+  if (deps_.owner() == Owner::kThis && (*last)->version.cluster != claim.cluster) {
+    const Result<bool> is_related =
+        deps_.archive->is_related(deps_.storage, (*last)->version.cluster);
+    if (is_related.ok() && *is_related) return {};
+  }
+  if (!claim.origin || !claim.origin->end) return follows;
   // The first backup waits for a change, so an overlapping container may have been faster.
   const Result<bool> may_fork =
       deps_.archive->may_fork(deps_.storage, claim.origin->end->cluster, (*last)->version.cluster);

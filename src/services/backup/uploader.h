@@ -21,6 +21,9 @@
 
 namespace rqlite::backup {
 
+// The cluster that owns the storage. Only the key "handover" makes one known.
+enum class Owner : std::uint8_t { kUnknown, kThis, kAnother };
+
 // The database that is backed up.
 class Database {
  public:
@@ -90,8 +93,7 @@ class Uploader {
     std::function<std::string()> scratch_path;  // a new one each time
     std::string forks_path = {};                // keeps Claim::forks over a restart
     Archive* archive = nullptr;                 // null: the key "history" is not set
-    // Whether another cluster has taken over the storage, with the key "handover".
-    std::function<bool()> is_superseded = [] { return false; };
+    std::function<Owner()> owner = [] { return Owner::kUnknown; };
     std::vector<Version> recovered_from = {};  // as in Claim
     std::string name = {};                     // of the database
   };
@@ -149,7 +151,7 @@ class Uploader {
       EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
       EXCLUDES(mutex_);
-  [[nodiscard]] bool prunes() const { return retention_ && !deps_.is_superseded(); }
+  [[nodiscard]] bool prunes() const { return retention_ && deps_.owner() != Owner::kAnother; }
   Status delete_outdated(const std::string& newest, const Claim& claim);
   // Stores `made` under `name` if nothing forbids it now. `last` was there before the copy.
   Status store(const std::string& name, const Copy& made, const Claim& claim,

@@ -67,7 +67,7 @@ std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId me
 }
 
 void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
-                             std::function<bool()> is_superseded) {
+                             std::function<backup::Owner()> owner) {
   if (!config_) return;
   if (config_->history > Nanos::zero()) start_archive(store, recorder);
   backup::BackupService::Dependencies dependencies{
@@ -79,7 +79,7 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
       peer::to_text(store.member().raft_id()),
       store.paths().backup_forks(),
       archive_.get(),
-      std::move(is_superseded),
+      std::move(owner),
       backup::read_versions(context_.files, store.paths().recovered_from()),
       context_.database};
   const auto on_copy = [this](const snapshot::SnapshotRecord& record) {

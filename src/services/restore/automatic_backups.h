@@ -31,9 +31,8 @@ class AutomaticBackups final : private FinalUpload {
   // Reads the file of -auto-backup, if the options name one, and the keys.
   Status prepare();
   // Begins the backups that prepare() has found. Both must outlive them, until stop().
-  // `is_superseded`: as in backup::Uploader.
   void start(replica::Store& store, history::Recorder& recorder,
-             std::function<bool()> is_superseded);
+             std::function<backup::Owner()> owner);
   // After prepare(). Null without the key "handover".
   [[nodiscard]] std::unique_ptr<HandoverService> make_handover(raft::RaftId member) const;
 

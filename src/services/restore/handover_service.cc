@@ -88,7 +88,8 @@ void HandoverService::run() {
     if (!has_parts || parts_->node.store.view().awaits_backup()) restored_at = began;
     if (handover_) {
       // At worst, the cluster before takes over again, as any new one may.
-      (void)handover_->keep_heartbeat(began < restored_at + kHeartbeatsFor);
+      (void)handover_->keep_heartbeat(owner_ != backup::Owner::kAnother &&
+                                      began < restored_at + kHeartbeatsFor);
     }
     next = later(began, handover_ && has_parts ? Handover::kPollEvery : kLookAtNodeEvery);
   }
@@ -101,6 +102,7 @@ void HandoverService::run() {
 Status HandoverService::poll() {
   if (resume_.load() == Resume::kWithData) return {};
   const Status status = handover_->poll(*this);
+  if (handover_->is_owner()) owner_ = backup::Owner::kThis;
   if (!status.ok() || !handover_->is_abandoned()) {
     resume_ = std::nullopt;
     return status;
@@ -130,7 +132,7 @@ void HandoverService::find_cluster(const std::string& taken_for, bool has_parts)
 }
 
 void HandoverService::end_writes(const std::string& why) {
-  is_superseded_ = true;
+  owner_ = backup::Owner::kAnother;
   parts_->node.refuse_writes(why);
   parts_->node.store.database().end_writes();
 }

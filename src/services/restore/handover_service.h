@@ -13,6 +13,7 @@
 #include "services/archive/handover.h"
 #include "services/backup/config.h"
 #include "services/backup/storage_pool.h"
+#include "services/backup/uploader.h"
 #include "services/restore/context.h"
 
 namespace rqlite::restore {
@@ -20,7 +21,7 @@ namespace rqlite::restore {
 // Connects archive::Handover to a node, for the key "handover" of -auto-backup.
 //
 // Threads: its own, "handover". The main thread calls start() and stop(), that of the restore
-// take(), and any is_superseded() and resume().
+// take(), and any owner() and resume().
 class HandoverService final : private archive::Handover::Node {
  public:
   // `names` lacks the cluster. `context` must outlive *this.
@@ -44,8 +45,7 @@ class HandoverService final : private archive::Handover::Node {
   // `is_archived`: all writes of this node are, so the next cluster need not wait for it.
   void stop(bool is_archived);
 
-  // Whether another cluster has taken over.
-  [[nodiscard]] bool is_superseded() const { return is_superseded_; }
+  [[nodiscard]] backup::Owner owner() const { return owner_; }
   // archive::Handover documents these. Ask has_missed() after stop().
   using Resume = archive::Handover::Resume;
   [[nodiscard]] std::optional<Resume> resume() const { return resume_; }  // nullopt: not abandoned
@@ -66,7 +66,7 @@ class HandoverService final : private archive::Handover::Node {
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
-  std::atomic<bool> is_superseded_{false};
+  std::atomic<backup::Owner> owner_{backup::Owner::kUnknown};
   std::atomic<std::optional<Resume>> resume_;
 
   // Guarded by the lock of `pause_`.

@@ -24,7 +24,7 @@ void Service::open(OpenNode node) {
 void Service::start() {
   restore_.run(*node_);
   backups_.start(node_->store, node_->recorder,
-                 [this] { return handover_ && handover_->is_superseded(); });
+                 [this] { return handover_ ? handover_->owner() : backup::Owner::kUnknown; });
 }
 
 Service::Resume Service::resume() {

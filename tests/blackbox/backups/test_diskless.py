@@ -172,6 +172,38 @@ def test_failed_container_that_returns_does_not_hide_later_writes_of_its_origin(
     assert new.client.rows(SELECT) == rows
 
 
+def test_container_that_returns_with_unarchived_writes_takes_nothing_back(start, documented, home):
+    flags = documented(directory(home / "b"), interval="1s")
+    old = start(flags)
+    archive(old, TABLE)
+    new = start(flags)
+    assert new.stop() == 0
+    new.flags = ()  # as if it had crashed before its first backup
+    new.start()
+    new.client.must([INSERT, "late"])
+    new.kill()
+    eventually(old.is_ready, within=60)
+    archive(old, [INSERT, "a"])
+    new.flags = flags
+    new.launch()
+    new.await_log("handed over too late")
+    uploads = counts(old)["num_uploads_ok"]
+    rows = archive(old, [INSERT, "b"])
+    wait_for(old, "num_uploads_ok", count=uploads + 1)
+    assert old.stop() == 0
+    new.await_log("Replace this cluster")
+    assert new.stop() == 1
+    assert restored(flags[1]) == rows
+
+
+def test_old_container_resumes_after_a_failed_rename(start, documented, home):
+    old = start(documented(directory(home / "b")))
+    archive(old, TABLE)
+    assert start([*documented(directory(home / "b"), replaces="default"), "-database", "shop"]).stop() == 0
+    documented(directory(home / "b"))
+    eventually(old.is_ready, within=60)
+
+
 def test_old_container_keeps_its_data_if_the_storage_has_lost_it(start, documented, home):
     flags = documented(directory(home / "b"))
     old = start(flags)

@@ -34,9 +34,10 @@ class UploaderTest : public ::testing::Test {
   void use(BackupConfig config) {
     uploader_ = std::make_unique<Uploader>(
         std::move(config),
-        Uploader::Dependencies{database_, storage_, files_, clock_, sleeper_, origins_,
-                               [] { return "/scratch/1"; }, "/scratch/forks", nullptr,
-                               [this] { return is_superseded_; }});
+        Uploader::Dependencies{
+            database_, storage_, files_, clock_, sleeper_, origins_, [] { return "/scratch/1"; },
+            "/scratch/forks", nullptr,
+            [this] { return is_superseded_ ? Owner::kAnother : Owner::kUnknown; }});
   }
   // Changes the data, and checks a minute later.
   void next() {
