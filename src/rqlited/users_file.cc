@@ -6,8 +6,11 @@ namespace rqlite::rqlited {
 namespace {
 
 Result<UsersFile::Shared> parse_users(const std::string& path, const Bytes& text) {
-  const Result<std::vector<auth::UserEntry>> entries = auth::parse_credentials_file(text);
+  std::vector<std::string> warnings;
+  const Result<std::vector<auth::UserEntry>> entries =
+      auth::parse_credentials_file(text, &warnings);
   if (!entries.ok()) return entries.error();
+  for (const std::string& warning : warnings) warn("rqlited", "{}: {}", path, warning);
   for (const auth::UserEntry& entry : *entries) {
     for (const std::string& name : entry.unknown_permissions) {
       warn("rqlited", "{} gives \"{}\" the unknown permission \"{}\", which is ignored", path,

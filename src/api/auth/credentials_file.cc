@@ -34,6 +34,7 @@ Status read_text(std::string_view key, dom::element value, std::optional<std::st
 // What an entry says about limits.
 struct LimitKeys {
   bool is_limited = false;
+  bool names_permissions = false;
   std::optional<dom::element> tables;
   std::optional<dom::element> max_rows;
   std::optional<dom::element> max_seconds;
@@ -41,8 +42,8 @@ struct LimitKeys {
   std::string repeated;  // a key that the entry has twice
 };
 
-Status read_permissions(dom::element value, UserEntry& to, bool& is_limited) {
-  is_limited = false;
+Status read_permissions(dom::element value, UserEntry& to, LimitKeys& keys) {
+  keys.is_limited = keys.names_permissions = false;
   to.permissions = {};
   to.unknown_permissions.clear();
   if (value.is_null()) return {};
@@ -55,10 +56,10 @@ Status read_permissions(dom::element value, UserEntry& to, bool& is_limited) {
     if (element.get_string().get(name) != simdjson::SUCCESS) {
       return invalid("perms holds what is not a string");
     }
-    if (name == "limited") {
-      is_limited = true;
-      continue;
-    }
+    keys.names_permissions = true;
+    keys.is_limited |= name == "limited";
+    // rqlite's nodes need the second for change data capture. Here, the cluster's secret serves.
+    if (name == "limited" || name == "cdc-hwm-update") continue;
     const Permissions permissions = Permissions::of_name(name);
     to.permissions |= permissions;
     if (permissions.empty()) to.unknown_permissions.emplace_back(name);
@@ -173,7 +174,7 @@ Result<UserEntry> read_entry(dom::element element) {
     } else if (name == "second_password") {
       RETURN_IF_ERROR(read_text(name, value, entry.second_password));
     } else if (name == "perms") {
-      RETURN_IF_ERROR(read_permissions(value, entry, limits.is_limited));
+      RETURN_IF_ERROR(read_permissions(value, entry, limits));
     } else if (name == "tables") {
       limits.tables = value;
     } else if (name == "max_rows") {
@@ -193,6 +194,14 @@ Result<UserEntry> read_entry(dom::element element) {
   RETURN_IF_ERROR(check_password("password", entry.password, entry.user));
   RETURN_IF_ERROR(check_password("second_password", entry.second_password, entry.user));
   RETURN_IF_ERROR(read_limits(limits, entry).with_context("limited user " + entry.user));
+  if (entry.second_password == "") {
+    entry.second_password.reset();  // a template's unset variable must not open the account
+    entry.warnings.emplace_back("second_password is empty, and is ignored");
+  }
+  if (entry.password == "" && entry.user != "*") {
+    entry.warnings.emplace_back("the password is empty, so anyone can log in as this user");
+  }
+  if (!limits.names_permissions) entry.warnings.emplace_back("this user has no permissions");
   return entry;
 }
 
@@ -218,7 +227,8 @@ Status check_limits_hold(const std::vector<UserEntry>& entries) {
 
 }  // namespace
 
-Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text) {
+Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text,
+                                                      std::vector<std::string>* warnings) {
   // Operators know this error for an empty file.
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) return invalid("EOF");
 
@@ -233,14 +243,22 @@ Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text) {
     dom::object object;
     if (root.get_object().get(object) != simdjson::SUCCESS) return invalid("EOF");
     if (object.size() != 0) return invalid("not a list of users");
+    if (warnings != nullptr) warnings->emplace_back("{} is no list, so there are no users");
     return std::vector<UserEntry>();
+  }
+  if (warnings != nullptr && !trimmed(text.substr(list.size())).empty()) {
+    warnings->emplace_back("the text after the list of users is ignored");
   }
 
   std::vector<UserEntry> entries;
+  std::set<std::string> names;
   for (const dom::element element : elements) {
     Result<UserEntry> entry = read_entry(element);
     if (!entry.ok()) {
       return entry.error().with_context("entry " + std::to_string(entries.size() + 1));
+    }
+    if (!names.insert(entry->user).second) {
+      entry->warnings.emplace_back("this name is repeated, and only its last entry counts");
     }
     entries.push_back(*std::move(entry));
   }

@@ -19,7 +19,7 @@ struct UserEntry {
   std::optional<std::string> password;
   Permissions permissions;
   std::vector<std::string> unknown_permissions = {};  // names that no permission has
-  std::vector<std::string> warnings = {};             // about keys that have no meaning
+  std::vector<std::string> warnings = {};             // about likely mistakes
   std::optional<std::string> second_password = {};    // also valid, for rotation
   Bytes limits = {};  // of a limited user: an encoded sqlite::UserLimits. Otherwise empty
   // How long its writes may run; 0: no limit. Only the leader enforces it, so no request carries
@@ -33,7 +33,9 @@ struct UserEntry {
 //
 // Keys are case-insensitive. Any text after the list is ignored; {} is an empty list. Unknown keys
 // are ignored, but not those of a limited user, where one may be a mistyped limit. Entries inherit
-// nothing from each other. The error text never contains a password.
-Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text);
+// nothing from each other. The error text never contains a password. `warnings` gets those that
+// concern no single entry.
+Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text,
+                                                      std::vector<std::string>* warnings = nullptr);
 
 }  // namespace rqlite::auth

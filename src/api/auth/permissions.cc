@@ -9,6 +9,7 @@ Permissions Permissions::of_name(std::string_view name) noexcept {
   using enum Permission;
   static constexpr std::array<std::pair<std::string_view, Permission>, kPermissions + 1> kNames = {{
       {"backup", kBackup},
+      {"demote", kDemote},
       {"execute", kExecute},
       {"history", kHistory},
       {"join", kJoin},
@@ -16,6 +17,7 @@ Permissions Permissions::of_name(std::string_view name) noexcept {
       {"join-read-replica", kJoinReadOnly},  // its name in rqlite since v10.3
       {"leader-ops", kLeaderOps},
       {"load", kLoad},
+      {"promote", kPromote},
       {"query", kQuery},
       {"ready", kReady},
       {"remove", kRemove},

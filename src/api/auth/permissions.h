@@ -8,12 +8,14 @@ namespace rqlite::auth {
 
 enum class Permission : std::uint8_t {
   kBackup,
+  kDemote,
   kExecute,
   kHistory,
   kJoin,
   kJoinReadOnly,
   kLeaderOps,
   kLoad,
+  kPromote,
   kQuery,
   kReady,
   kRemove,

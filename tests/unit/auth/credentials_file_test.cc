@@ -253,5 +253,31 @@ TEST(CredentialsFileTest, DamagedFilesAreReadOrRefused) {
   }
 }
 
+TEST(CredentialsFileTest, EmptySecondPasswordMatchesNothing) {
+  const auto entries =
+      parse(R"([{"username":"a","password":"x","second_password":"","perms":["all"]}])");
+  EXPECT_EQ(entries.at(0).second_password, std::nullopt);
+  EXPECT_EQ(entries.at(0).warnings.size(), 1u);
+}
+
+TEST(CredentialsFileTest, WarnsOfWhatRqliteRefuses) {
+  const auto warnings_of = [](std::string_view text) {
+    std::vector<std::string> all;
+    const Result<std::vector<UserEntry>> entries = parse_credentials_file(text, &all);
+    std::size_t count = all.size();
+    for (const UserEntry& entry : *entries)
+      count += entry.warnings.size() + entry.unknown_permissions.size();
+    return count;
+  };
+  EXPECT_EQ(warnings_of(R"([{"username":"a","perms":["promote","demote","cdc-hwm-update"]}] )"),
+            0u);
+  for (const char* text :
+       {"{}", "[] []", R"([{"username":"a","password":"x"}])",
+        R"([{"username":"a","password":"","perms":["all"]}])",
+        R"([{"username":"a","perms":["all"]},{"username":"a","perms":["ui"]}])"}) {
+    EXPECT_EQ(warnings_of(text), 1u) << text;
+  }
+}
+
 }  // namespace
 }  // namespace rqlite::auth

@@ -10,7 +10,9 @@ using enum Permission;
 TEST(PermissionsTest, EachHasItsName) {
   const std::initializer_list<std::pair<const char*, Permission>> names = {
       {"backup", kBackup},
+      {"demote", kDemote},
       {"execute", kExecute},
+      {"promote", kPromote},
       {"history", kHistory},
       {"join", kJoin},
       {"join-read-only", kJoinReadOnly},
