@@ -13,6 +13,9 @@ if(CCACHE AND NOT RQLITE_PROFILE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(RQLITE_PRECOMPILE OFF)
+endif()
 if(RQLITE_PRECOMPILE)
   # CMake would mark our headers as system headers. Clang would then hide their warnings, and would miss an
   # edit during a build, so that ccache stored stale objects under the new content.

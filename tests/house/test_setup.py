@@ -1,19 +1,46 @@
-"""scripts/setup, with stand-ins for Debian's package tools."""
+"""scripts/setup, with stand-ins for the package tools."""
 
 import os
+import shutil
 import subprocess
+from pathlib import Path
 
 from tree import ROOT
 
+# Some of what Ubuntu 24.04 offers.
+OFFERS = {"libboost1.74-dev": "1.74.0+ds1-23.1ubuntu3", "libboost1.83-dev": "1.83.0-2.1ubuntu3",
+          "clang-18": "1:18.1.3-1ubuntu1", "clang-19": "1:19.1.1-1ubuntu1", "clang-20": "1:20.1.2-0ubuntu1",
+          "cargo": "1.75.0+dfsg0ubuntu1-0ubuntu7", "cargo-1.85": "1.85.1+dfsg0ubuntu2", "g++": "4:13.2.0-7ubuntu1",
+          "ccache": "(none)"}
+APT_CACHE = '[ "$1" = pkgnames ] && exec cut -d " " -f 1 offers\nshift\nfor name; do\n' \
+            'awk -v n="$name" \'$1 == n { print n ":\\n  Installed: (none)\\n  Candidate: " $2 }\' offers\ndone'
 
-def setup_with(folder, apt_get):
-    tools = {"apt-get": apt_get, "dpkg-query": "exit 1", "sudo": 'exec "$@"', "sleep": "",
-             "cargo": "echo cargo 99.0.0"}
+
+def write_tools(folder, tools):
     for name, body in tools.items():
         (folder / name).write_text(f'#!/bin/sh\ncd "{folder}"\n{body}\n')
         (folder / name).chmod(0o755)
-    return subprocess.run([ROOT / "scripts/setup", "unit"], capture_output=True, text=True,
-                          env=os.environ | {"PATH": f"{folder}:{os.environ['PATH']}"})
+
+
+def setup(path, profile="unit", **variables):
+    return subprocess.run([ROOT / "scripts/setup", profile], capture_output=True, text=True,
+                          env=os.environ | {"PATH": path} | variables)
+
+
+def setup_with(folder, apt_get, profile="unit"):
+    (folder / "offers").write_text("".join(f"{name} {version}\n" for name, version in OFFERS.items()))
+    write_tools(folder, {"apt-get": apt_get, "apt-cache": APT_CACHE, "dpkg-query": "exit 1", "sudo": 'exec "$@"',
+                         "sleep": "", "cargo": "echo cargo 99.0.0"})
+    return setup(f"{folder}:{os.environ['PATH']}", profile)
+
+
+def path_without(folder, *prefixes):
+    """This machine's programs, except for those with such names, and a cargo that fetches nothing."""
+    write_tools(folder, {"cargo": "echo cargo 99.0.0"})
+    for program in [*Path("/usr/bin").iterdir(), Path(shutil.which("cmake"))]:
+        if not program.name.startswith(prefixes) and not os.path.lexists(folder / program.name):
+            (folder / program.name).symlink_to(program)
+    return str(folder)
 
 
 def test_setup_waits_for_the_lock_of_apt(tmp_path):
@@ -29,3 +56,20 @@ def test_setup_does_not_wait_after_another_error(tmp_path):
     assert done.returncode == 1
     assert "Unable to locate package" in done.stderr
     assert (tmp_path / "calls").read_text().split() == ["update", "install"]
+
+
+def test_setup_chooses_the_oldest_offer_that_is_new_enough(tmp_path):
+    assert "installing g++ libboost1.83-dev clang-19\n" in setup_with(tmp_path, "", "quick").stdout
+
+
+def test_setup_goes_on_without_apt_and_clang(tmp_path):
+    done = setup(path_without(tmp_path, "apt", "dpkg", "clang"), "run")
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+
+
+def test_setup_names_all_that_is_missing_at_once(tmp_path):
+    done = setup(path_without(tmp_path, "apt", "dpkg", "patch"), "run", PKG_CONFIG_LIBDIR=str(tmp_path))
+    assert done.returncode == 1
+    for text in ("  patch\n", "the library libzstd 1.5,", "the library libedit 3.1,"):
+        assert text in done.stderr
+    assert "Boost" not in done.stderr

@@ -137,7 +137,7 @@ if(RQLITE_CHECK_SQLITE)
   # SQLite's own source counts as a system header, so the warnings are about the files of this folder. Other
   # presets do without them: GCC would take a third longer.
   set_property(SOURCE sqlite.c PROPERTY COMPILE_OPTIONS
-    -Wall -Wextra -Wshadow -Wmissing-prototypes -Werror -O1 ${sanitizers}
+    -Wall -Wextra -Wshadow -Wmissing-prototypes $<$<BOOL:${RQLITE_WERROR}>:-Werror> -O1 ${sanitizers}
     -fno-sanitize-recover=all -fno-omit-frame-pointer $<$<BOOL:${RQLITE_FUZZ}>:-fsanitize=fuzzer-no-link>
     # SQLite calls destructors through pointers of another type.
     -fno-sanitize=function)
