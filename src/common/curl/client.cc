@@ -11,6 +11,7 @@
 
 #include "common/base/check.h"
 #include "common/base/text.h"
+#include "common/curl/aws_signature.h"
 
 namespace rqlite::curl {
 namespace {
@@ -176,6 +177,8 @@ Status Client::Transfer::prepare() {
   if (!is_https && part_of(*url_, CURLUPART_SCHEME) != "http") {
     return invalid("invalid URL \"" + request_.url + "\": only http and https are supported");
   }
+  const std::string port = part_of(*url_, CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
+  host_ = part_of(*url_, CURLUPART_HOST) + (port.empty() ? "" : ":" + port);
   if (is_https) set_tls();
   if (options_.uses_proxies) {
     use_proxies(easy_, is_https);
@@ -200,11 +203,7 @@ Status Client::Transfer::prepare() {
     set(easy_, CURLOPT_LOW_SPEED_LIMIT, 1L);
     set(easy_, CURLOPT_LOW_SPEED_TIME, static_cast<long>(request_.stall_timeout.count()));
   }
-  if (request_.aws) {
-    set(easy_, CURLOPT_AWS_SIGV4, ("aws:amz:" + request_.aws->region + ":s3").c_str());
-    set(easy_, CURLOPT_USERNAME, request_.aws->access_key_id.c_str());
-    set(easy_, CURLOPT_PASSWORD, request_.aws->secret_access_key.c_str());
-  } else if (!request_.login.empty()) {
+  if (!request_.login.empty()) {
     const std::size_t colon = request_.login.find(':');
     set(easy_, CURLOPT_USERNAME, request_.login.substr(0, colon).c_str());
     set(easy_, CURLOPT_PASSWORD,
@@ -254,8 +253,6 @@ void Client::Transfer::set_tls() {
 void Client::Transfer::set_server_name() {
   const std::string host = part_of(*url_, CURLUPART_HOST);
   const std::string port = part_of(*url_, CURLUPART_PORT, CURLU_DEFAULT_PORT);
-  const std::string given_port = part_of(*url_, CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
-  host_ = given_port.empty() ? host : host + ":" + given_port;
   append(connect_to_, options_.server_name + ":" + port + ":" + host + ":" + port);
   CHECK(curl_url_set(url_.get(), CURLUPART_HOST, options_.server_name.c_str(), 0) == CURLUE_OK);
   set(easy_, CURLOPT_CONNECT_TO, connect_to_.get());
@@ -275,18 +272,17 @@ void Client::Transfer::set_body() {
 }
 
 void Client::Transfer::set_headers() {
-  for (const auto& [name, value] : request_.headers) {
-    append(headers_, value.empty() ? name + ";" : name + ": " + value);
-  }
-  if (!host_.empty()) append(headers_, "Host: " + host_);
+  Headers headers = request_.headers;
   if (request_.aws) {
-    // S3 requires this header, and libcurl 7.88 only signs it. TLS protects the body.
-    append(headers_, "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD");
-    if (!request_.aws->session_token.empty()) {
-      append(headers_, "X-Amz-Security-Token: " + request_.aws->session_token);
-    }
+    headers = sign_for_s3({request_.method, host_, part_of(*url_, CURLUPART_PATH),
+                           part_of(*url_, CURLUPART_QUERY), std::move(headers)},
+                          *request_.aws, WallTime::clock::now());
   } else {
+    if (!options_.server_name.empty()) headers.emplace_back("Host", host_);
     append(headers_, "Expect:");  // or libcurl asks before it sends a large body, and waits
+  }
+  for (const auto& [name, value] : headers) {
+    append(headers_, value.empty() ? name + ";" : name + ": " + value);
   }
   set(easy_, CURLOPT_HTTPHEADER, headers_.get());
 }
