@@ -1,6 +1,8 @@
 #include "services/backup/config.h"
 
+#include <algorithm>
 #include <cmath>
+#include <functional>
 #include <string_view>
 #include <utility>
 
@@ -50,6 +52,24 @@ std::string as_url(std::string endpoint) {
   return endpoint;
 }
 
+// Earlier releases have started with any value of these keys, so an invalid one is only ignored.
+std::string read_encryption_key(const ConfigObject& sub, std::string_view name,
+                                std::string_view rule,
+                                const std::function<bool(std::string_view)>& is_valid) {
+  std::string value;
+  if (sub.read(name, value).ok() && (value.empty() || is_valid(value))) return value;
+  warn("rqlited", "backups ignore {}, which {}", name, rule);
+  return {};
+}
+
+bool is_kms_key_name(std::string_view name) {
+  if (name.ends_with('/')) return false;
+  for (const std::string_view word : {"projects", "locations", "keyRings", "cryptoKeys"}) {
+    if (take_until(name, '/') != word || take_until(name, '/').empty()) return false;
+  }
+  return name.empty();
+}
+
 Result<Place> parse_s3(const ConfigObject& sub) {
   S3Config s3;
   RETURN_IF_ERROR(sub.read("region", s3.region));
@@ -67,6 +87,17 @@ Result<Place> parse_s3(const ConfigObject& sub) {
          "of the AWS tools instead");
   }
   s3.endpoint = as_url(s3.endpoint);
+  s3.encryption =
+      read_encryption_key(sub, "server_side_encryption", "must be AES256, aws:kms or aws:kms:dsse",
+                          [](std::string_view kind) {
+                            return kind == "AES256" || kind == "aws:kms" || kind == "aws:kms:dsse";
+                          });
+  s3.kms_key_id = read_encryption_key(
+      sub, "sse_kms_key_id",
+      "must be one line, with server_side_encryption aws:kms or aws:kms:dsse",
+      [&](std::string_view id) {
+        return s3.encryption.starts_with("aws:kms") && std::ranges::none_of(id, is_ascii_control);
+      });
   return Place(std::move(s3));
 }
 
@@ -80,6 +111,9 @@ Result<Place> parse_gcs(const ConfigObject& sub) {
   RETURN_IF_ERROR(require(gcs.bucket, "bucket"));
   RETURN_IF_ERROR(require(gcs.name, "name"));
   RETURN_IF_ERROR(require(gcs.credentials_path, "credentials_path"));
+  gcs.kms_key_name = read_encryption_key(sub, "kms_key_name",
+                                         "must be projects/P/locations/L/keyRings/R/cryptoKeys/K",
+                                         is_kms_key_name);
   sub.allow({"project_id"});  // of rqlite; no request needs it
   while (endpoint.ends_with('/')) endpoint.pop_back();
   if (!endpoint.empty()) gcs.endpoint = std::move(endpoint);

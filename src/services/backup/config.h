@@ -25,6 +25,8 @@ struct S3Config {
   std::string secret_access_key = {};
   std::string endpoint = {};  // with its scheme; empty: that of AWS
   bool force_path_style = false;
+  std::string encryption = {};  // on the server; empty: the bucket's default
+  std::string kms_key_id = {};
   std::string ca_file = {};  // from the settings of the AWS tools; empty: the system's CAs
 
   [[nodiscard]] bool is_aws() const {
@@ -36,6 +38,7 @@ struct GcsConfig {
   std::string name = {};
   std::string credentials_path = {};
   std::string endpoint = "https://storage.googleapis.com";
+  std::string kms_key_name = {};  // empty: the bucket's default
 };
 struct DirectoryConfig {
   std::string dir = {};  // absolute

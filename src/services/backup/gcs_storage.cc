@@ -124,8 +124,11 @@ Status GcsStorage::put(const std::string& name, File& content, const Version& ve
       boundary, about.to_json());
   const Result<curl::Response> response = exchange(
       {.method = "POST",
-       .url = config_.endpoint + "/upload/storage/v1/b/" + encode_segment(config_.bucket) +
-              "/o?uploadType=multipart&ifGenerationMatch=" + (replaced ? replaced->mark : "0"),
+       .url =
+           config_.endpoint + "/upload/storage/v1/b/" + encode_segment(config_.bucket) +
+           "/o?uploadType=multipart&ifGenerationMatch=" + (replaced ? replaced->mark : "0") +
+           (config_.kms_key_name.empty() ? ""
+                                         : "&kmsKeyName=" + encode_segment(config_.kms_key_name)),
        .headers = {{"Content-Type", "multipart/related; boundary=" + boundary}},
        .upload = framed(std::move(head), content, *size, "\r\n--" + boundary + "--\r\n")});
   if (!response.ok()) return response.error();

@@ -75,8 +75,20 @@ void add_checksum(curl::Headers& to, const Bytes& md5) {
   to.emplace_back("Content-MD5", std::move(text));
 }
 
-curl::Headers headers_of(const Version& version) {
-  curl::Headers headers{{std::string(kIndexHeader), std::to_string(version.index)}};
+// For each request that creates an object, but not for the parts of an upload.
+curl::Headers encryption_of(const S3Config& config) {
+  curl::Headers headers;
+  if (!config.encryption.empty())
+    headers.emplace_back("x-amz-server-side-encryption", config.encryption);
+  if (!config.kms_key_id.empty()) {
+    headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", config.kms_key_id);
+  }
+  return headers;
+}
+
+curl::Headers headers_of(const S3Config& config, const Version& version) {
+  curl::Headers headers = encryption_of(config);
+  headers.emplace_back(kIndexHeader, std::to_string(version.index));
   if (!version.cluster.empty()) headers.emplace_back(kClusterHeader, version.cluster);
   if (!version.database.empty()) headers.emplace_back(kDatabaseHeader, version.database);
   if (!version.seal.recipients.empty()) {
@@ -173,7 +185,7 @@ Status S3Storage::probe() {
   needs_condition_ = true;
   if (config_.is_aws()) return {};
   const std::string name = config_.path + ".rqlite-probe";
-  curl::Request request{.method = "PUT", .url = url(name)};
+  curl::Request request{.method = "PUT", .url = url(name), .headers = encryption_of(config_)};
   add_checksum(request.headers, md5_of(""));
   curl::Request conditional = request;
   conditional.headers.emplace_back("If-None-Match", "*");
@@ -238,7 +250,7 @@ Result<S3Storage::Written> S3Storage::put_whole(const std::string& name, File& c
                                                 const std::optional<Stored>& replaced) {
   const Result<Bytes> digest = md5_of(content, 0, size);
   if (!digest.ok()) return digest.error();
-  curl::Headers headers = headers_of(version);
+  curl::Headers headers = headers_of(config_, version);
   add_checksum(headers, *digest);
   const auto read = [&](std::uint64_t offset, char* to, std::size_t wanted) {
     return content.read(offset, to, wanted);
@@ -256,8 +268,8 @@ Result<S3Storage::Written> S3Storage::put_whole(const std::string& name, File& c
 Result<S3Storage::Written> S3Storage::put_parts(const std::string& name, File& content,
                                                 std::uint64_t size, const Version& version,
                                                 const std::optional<Stored>& replaced) {
-  const Result<curl::Response> begun =
-      send({.method = "POST", .url = url(name, "uploads="), .headers = headers_of(version)});
+  const Result<curl::Response> begun = send(
+      {.method = "POST", .url = url(name, "uploads="), .headers = headers_of(config_, version)});
   if (!begun.ok()) return begun.error();
   const std::string upload = encode_segment(xml_text(begun->body, "UploadId"));
   Bytes digests;

@@ -198,5 +198,34 @@ TEST(BackupConfigTest, RefusesKeysThatWouldHaveNoEffect) {
   EXPECT_EQ(error_of_backup(R"("stop_timeout":"1m",)" + rest), "stop_timeout requires history");
 }
 
+TEST(BackupConfigTest, IgnoresInvalidKeysForEncryption) {
+  const auto s3 = [](const std::string& keys) {
+    const S3Config config = std::get<S3Config>(
+        BackupConfig::parse(R"({"type":"s3","interval":"1m","sub":{"bucket":"b","path":"p",)" +
+                            keys + "}}")
+            ->place);
+    return config.encryption + " " + config.kms_key_id;
+  };
+  EXPECT_EQ(s3(R"("server_side_encryption":"aws:kms:dsse","sse_kms_key_id":"k")"),
+            "aws:kms:dsse k");
+  EXPECT_EQ(s3(R"("server_side_encryption":"AES256","sse_kms_key_id":"k")"), "AES256 ");
+  EXPECT_EQ(s3(R"("server_side_encryption":"aws:kms","sse_kms_key_id":"k\n")"), "aws:kms ");
+  EXPECT_EQ(s3(R"("server_side_encryption":"aes256")"), " ");
+  EXPECT_EQ(s3(R"("server_side_encryption":true)"), " ");
+  const auto gcs = [](const std::string& key) {
+    return std::get<GcsConfig>(
+               BackupConfig::parse(
+                   R"({"type":"gcs","interval":"1m","sub":{"bucket":"b","name":"n","credentials_path":"c","kms_key_name":")" +
+                   key + "\"}}")
+                   ->place)
+        .kms_key_name;
+  };
+  const std::string key = "projects/p/locations/l/keyRings/r/cryptoKeys/k";
+  EXPECT_EQ(gcs(key), key);
+  EXPECT_EQ(gcs(key + "/"), "");
+  EXPECT_EQ(gcs(key + "/cryptoKeyVersions/1"), "");
+  EXPECT_EQ(gcs("projects//locations/l/keyRings/r/cryptoKeys/k"), "");
+}
+
 }  // namespace
 }  // namespace rqlite::backup

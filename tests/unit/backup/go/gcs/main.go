@@ -103,6 +103,9 @@ func main() {
 			http.Error(w, "who are you?", http.StatusUnauthorized)
 			return
 		}
+		if strings.HasPrefix(r.URL.Path, "/upload/") {
+			log.Printf("upload with key %q", r.URL.Query().Get("kmsKeyName"))
+		}
 		objects.ServeHTTP(w, r)
 	}
 	writeAccount(os.Args[2], tokenURI, key)

@@ -7,7 +7,8 @@
 // Names of objects can ask for trouble: what is stored below damaged/ changes on its way, uploads
 // below broken/ end in the middle, and those below stalled/ never do. The first upload below held/
 // ends after somebody else has stored the object. Every other request for an object below busy/ gets
-// the status 503. The session token "expired" is refused.
+// the status 503. The session token "expired" is refused. Below encrypted/, the requests that create an
+// object must name a KMS key, and no others may.
 package main
 
 import (
@@ -42,6 +43,16 @@ func (d *damaged) Read(to []byte) (int, error) {
 		d.done = true
 	}
 	return n, err
+}
+
+func creates(r *http.Request) bool {
+	query := r.URL.Query()
+	return r.Method == http.MethodPut && !query.Has("partNumber") || r.Method == http.MethodPost && query.Has("uploads")
+}
+
+func namesKey(r *http.Request) bool {
+	return r.Header.Get("X-Amz-Server-Side-Encryption") == "aws:kms" &&
+		r.Header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id") == "alias/backups"
 }
 
 func main() {
@@ -92,6 +103,10 @@ func main() {
 		case r.Header.Get("X-Amz-Security-Token") == "expired":
 			w.WriteHeader(http.StatusBadRequest)
 			io.WriteString(w, expired)
+			return
+		case strings.Contains(r.URL.Path, "/encrypted/") && creates(r) != namesKey(r):
+			log.Print("wrong encryption: ", r.Method, " ", r.URL)
+			w.WriteHeader(http.StatusForbidden)
 			return
 		case isLate(r):
 			w.WriteHeader(http.StatusPreconditionFailed)
