@@ -290,7 +290,7 @@ def test_library_that_is_no_extension_is_fatal(make_node, home):
 
 
 @pytest.mark.parametrize("kind", MAKERS)
-@pytest.mark.parametrize("name", ["../evil", "evil/x.so", "./x.so", "/evil"])
+@pytest.mark.parametrize("name", ["../evil", "evil/x.so", "./evil/x.so", "/evil"])
 def test_archive_with_subdirectory_is_fatal(make_node, home, kind, name):
     archive = MAKERS[kind](home / "archive", ("fine.so", b""), (name, b"evil"))
     assert failure(make_node, archive) == (f"failed to load extensions from {kind} file: "

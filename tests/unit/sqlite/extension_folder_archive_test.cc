@@ -88,8 +88,13 @@ TEST_P(FlatArchiveTest, TheLastOfEqualNamesCounts) {
   EXPECT_EQ(*files_.read_file("/to/a"), "2nd");
 }
 
+TEST_P(FlatArchiveTest, CurrentFolderIsNoSubdirectory) {
+  EXPECT_EQ(unpack({{"./", "", AE_IFDIR}, {"./a", "text"}}), "");
+  EXPECT_EQ(*files_.list("/to"), std::vector<std::string>{"a"});
+}
+
 TEST_P(FlatArchiveTest, NamesWithFoldersAreRefused) {
-  for (const char* path : {"../x", "/x", "a/x", "./x", "a/../../x"}) {
+  for (const char* path : {"../x", "/x", "a/x", "./a/x", "./../x", "a/../../x"}) {
     EXPECT_EQ(unpack({{path, "evil"}}), name() + " file contains subdirectories") << path;
   }
   EXPECT_EQ(unpack({{"d/", "", AE_IFDIR}}), name() + " file contains subdirectories");

@@ -83,12 +83,16 @@ la_ssize_t read_gzip(archive* archive, void* reader, const void** piece) {
   return -1;
 }
 
-// Returns ok if the entry may be extracted.
+// Returns ok if the entry may be extracted, or, with an empty `name`, must be skipped.
 Status check_entry(archive_entry* entry, ArchiveFormat format, std::string& name) {
   // The UTF-8 name is used if the process's locale cannot represent the name.
   const char* text = archive_entry_pathname(entry);
   if (text == nullptr) text = archive_entry_pathname_utf8(entry);
   name = text != nullptr ? text : "";
+  // As `tar -C folder .` names the folder and its files.
+  if (name.starts_with("./")) name.erase(0, 2);
+  if (name == "." && archive_entry_filetype(entry) == AE_IFDIR) name.clear();
+  if (name.empty() && archive_entry_filetype(entry) == AE_IFDIR) return {};
   const bool is_link =
       archive_entry_hardlink(entry) != nullptr || archive_entry_symlink(entry) != nullptr;
   if (archive_entry_filetype(entry) == AE_IFDIR || name.find('/') != std::string::npos) {
@@ -222,6 +226,7 @@ Status unpack_flat(FileSystem& files, const std::string& path, ArchiveFormat for
     if (code != ARCHIVE_OK && code != ARCHIVE_WARN) return failed(archive.get());
     std::string name;
     RETURN_IF_ERROR(check_entry(entry, format, name));
+    if (name.empty()) continue;
     Result<std::unique_ptr<File>> file =
         files.open(to + "/" + name, FileSystem::Open::kCreateOrTruncate);
     if (!file.ok()) return file.error();
