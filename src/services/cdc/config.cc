@@ -122,7 +122,7 @@ Result<Config> read_object(const ConfigObject& from) {
   RETURN_IF_ERROR(read_time(from, "max_batch_delay", config.batch_delay));
   RETURN_IF_ERROR(read_time(from, "high_watermark_interval", config.watermark_interval));
   RETURN_IF_ERROR(read_time(from, "transmit_timeout", config.timeout));
-  RETURN_IF_ERROR(read_count(from, "transmit_max_retries", config.attempts_max));
+  RETURN_IF_ERROR(read_count(from, "transmit_max_retries", config.retries_max));
   RETURN_IF_ERROR(read_policy(from, config.backs_off));
   RETURN_IF_ERROR(read_time(from, "transmit_min_backoff", config.wait_min));
   RETURN_IF_ERROR(read_time(from, "transmit_max_backoff", config.wait_max));

@@ -23,7 +23,7 @@ struct Config {
   std::chrono::nanoseconds batch_delay{std::chrono::milliseconds(200)};
   std::chrono::nanoseconds watermark_interval{std::chrono::seconds(1)};
   std::chrono::nanoseconds timeout{std::chrono::seconds(5)};  // of a request
-  std::uint64_t attempts_max = 0;                             // for a request; 0: no limit
+  std::uint64_t retries_max = 0;                              // for a request; 0: no limit
   bool backs_off = false;  // each wait is twice as long as the one before
   std::chrono::nanoseconds wait_min{std::chrono::seconds(1)};
   std::chrono::nanoseconds wait_max{std::chrono::seconds(30)};

@@ -260,9 +260,9 @@ void Transmitter::note_failure(const Status& why, TimePoint now) {
     return;
   }
   failures_++;
-  if (config_.attempts_max > 0 && failures_ >= config_.attempts_max) {
+  if (config_.retries_max > 0 && failures_ > config_.retries_max) {
     log("cdc-service", "failed to send request to endpoint after {} retries, last error: {}",
-        failures_, why.text());
+        config_.retries_max, why.text());
     counters_.dropped++;
     end_batch();
     failures_ = 0;

@@ -85,7 +85,7 @@ class Transmitter {
     std::atomic<std::uint64_t> sent{0};  // requests that were accepted
     std::atomic<std::uint64_t> failed{0};
     std::atomic<std::uint64_t> repeated{0};  // of the failed ones
-    std::atomic<std::uint64_t> dropped{0};   // given up after Config::attempts_max
+    std::atomic<std::uint64_t> dropped{0};   // given up after Config::retries_max
     std::atomic<std::uint64_t> bytes{0};     // of all attempts
   };
   [[nodiscard]] const Counters& counters() const { return counters_; }

@@ -222,14 +222,14 @@ TEST_F(TransmitterTest, NamesAChangeThatIsTooLargeByItself) {
   EXPECT_EQ(run(1s), " 2| 3 4");
 }
 
-TEST_F(TransmitterTest, GivesUpAfterConfiguredAttempts) {
-  config_.attempts_max = 2;
+TEST_F(TransmitterTest, GivesUpAfterConfiguredRetries) {
+  config_.retries_max = 1;
   start();
   for (std::uint64_t index = 1; index <= 4; index++) add(index);
   receiver_.failures = 2;
   CapturedLog log;
   EXPECT_EQ(run(1s), " 3 4");
-  EXPECT_THAT(log.lines(), ElementsAre("failed to send request to endpoint after 2 retries, last "
+  EXPECT_THAT(log.lines(), ElementsAre("failed to send request to endpoint after 1 retries, last "
                                        "error: HTTP request failed with status 500"));
   EXPECT_EQ(queue_->state().delivered.value(), 4u) << "a later success passes them";
 }
