@@ -134,6 +134,7 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
   for (const std::string& argument : arguments) command += (command.empty() ? "" : " ") + argument;
   log("rqlited", "launch command: {}", command);
   for (const std::string& text : line.settings) log("rqlited", "setting {}", text);
+  for (const std::string& text : line.notices) log("rqlited", "{}", text);
   for (const std::string& name : line.unknown_variables) {
     warn("rqlited", "the environment variable {} is ignored: there is no such flag", name);
   }

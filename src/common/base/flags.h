@@ -45,6 +45,10 @@ class Flags {
   std::string set(const std::string& name, const std::string& value, std::string source);
 
   [[nodiscard]] bool was_given(std::string_view name) const;
+  // Precondition: the flag is declared.
+  [[nodiscard]] const std::string& description(const std::string& name) const {
+    return flags_.at(name).description;
+  }
   // The flags that were set, ordered by name, each with its last value.
   struct Setting {
     std::string name;

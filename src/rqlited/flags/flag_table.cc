@@ -110,6 +110,10 @@ void declare_flags(Flags& flags, Options& options) {
             "Log statements that take at least this long; 0 disables the slow query log");
   flags.add("slow-query-parameters", &options.slow_query_parameters,
             "Also log the parameters of slow statements, which may contain personal data");
+  flags.add(
+      "query-log", &options.query_log,
+      "rqlite's form of -slow-query: stderr to log all statements, or the path of a JSON file "
+      "with min_duration and no_expanded_sql");
   flags.add("auto-vacuum-int", &options.auto_vacuum_int,
             "Minimum interval between automatic VACUUM runs, which block writes; 0 means never");
   flags.add("auto-optimize-int", &options.auto_optimize_int,
@@ -204,6 +208,14 @@ void declare_flags(Flags& flags, Options& options) {
             "File for the memory allocator's statistics, written at a clean shutdown");
   flags.add("trace-profile", &options.trace_profile,
             "File for all metrics, written at a clean shutdown");
+  flags.add("write-queue-retry", &options.unused.queue_retry,
+            "Has no effect: the queue retries each write until it is stored, exactly once");
+  flags.add("cdc-as", &options.unused.cdc_as,
+            "Has no effect: the cluster's secret protects the messages between nodes");
+  flags.add("node-max-request-size", &options.unused.node_request_size,
+            "Has no effect: requests between nodes have no such limit. See -request-memory");
+  flags.add("http-pprof", &options.unused.http_pprof,
+            "Has no effect: /debug/pprof responds with status 404. See -cpu-profile");
   // Flags of older versions of rqlite.
   flags.alias("raft-timeout", "raft-heartbeat-timeout");
   flags.alias("otlp-interval", "otlp-metrics-interval");

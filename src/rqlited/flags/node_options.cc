@@ -151,7 +151,7 @@ std::vector<std::pair<std::string, std::string>> http_headers(const Options& opt
   const bool auth = options.has_auth();
   std::vector<std::pair<std::string, std::string>> headers = {
       {"X-Rqlite-Version", kVersion},
-      {"Access-Control-Allow-Methods", "OPTIONS, GET, POST"},
+      {"Access-Control-Allow-Methods", "OPTIONS, GET, POST, DELETE"},
       // Pages from other origins may send idempotency keys, too.
       {"Access-Control-Allow-Headers",
        auth ? "Content-Type, Authorization, Idempotency-Key" : "Content-Type, Idempotency-Key"}};

@@ -15,6 +15,7 @@
 #include "common/base/text.h"
 #include "rqlited/flags/flag_table.h"
 #include "rqlited/flags/help.h"
+#include "rqlited/flags/query_log.h"
 #include "rqlited/flags/settings.h"
 #include "rqlited/process_status.h"
 #include "services/backup/encryption.h"
@@ -408,6 +409,16 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   }
   if (const std::optional<std::string> wrong = settle_vacuum_into_dir(options)) {
     return exit_with(1, "fatal: " + *wrong + "\n");
+  }
+  if (!options.query_log.empty()) {
+    const Status status = flags.was_given("slow-query") || flags.was_given("slow-query-parameters")
+                              ? invalid("cannot be combined with the flags -slow-query*")
+                              : translate_query_log(options, posix_file_system());
+    if (!status.ok()) return exit_with(1, "fatal: -query-log: " + status.text() + "\n");
+  }
+  for (const char* name : {"write-queue-retry", "cdc-as", "node-max-request-size", "http-pprof"}) {
+    if (!flags.was_given(name)) continue;
+    line.notices.push_back(fmt::format("-{}: {}", name, flags.description(name)));
   }
   line.settings = describe_settings(flags);
   line.run = true;

@@ -76,6 +76,7 @@ struct Options {
   Duration write_timeout{std::chrono::minutes(10)};  // 0: no limit
   Duration slow_query{0};                            // 0: such statements are not logged
   bool slow_query_parameters = false;
+  std::string query_log;  // parse_command_line() translates it into the two above
   Duration auto_vacuum_int{0};
   Duration auto_optimize_int{std::chrono::hours(24)};
   Duration raft_scrub_int{std::chrono::hours(24)};
@@ -119,6 +120,14 @@ struct Options {
   std::string mem_profile;
   std::string trace_profile;
 
+  // Flags of rqlite that have nothing to control here.
+  struct Unused {
+    std::int64_t queue_retry = 0;
+    std::string cdc_as;
+    std::string node_request_size;
+    bool http_pprof = false;
+  } unused;
+
   std::string data_directory;  // absolute
 
   // The parsed disco_mode; nullopt if it is empty.
@@ -148,6 +157,7 @@ struct CommandLine {
   bool run = false;
   Options options;
   std::vector<std::string> settings;  // for the log: what was set, and by what
+  std::vector<std::string> notices;   // for the log: flags that have no effect
   std::vector<std::string> unknown_variables;
   std::string output;
   int exit_code = 0;

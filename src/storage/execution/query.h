@@ -38,6 +38,7 @@ struct Query {
   // Its user may only read, and has sent it as a write. As there, an error ends a transaction,
   // BEGIN IMMEDIATE succeeds, all statements of a text run, and a script returns its session.
   bool replaces_write = false;
+  bool is_probe = false;  // a check of readiness, which the slow query log leaves out
 };
 
 // Receives a query's results while it runs. Calls come in order, one at a time, on a thread of the

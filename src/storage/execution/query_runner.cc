@@ -232,7 +232,8 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
                   (!replaces_write_ || sql::shape_of(reader.sql()).single);
     const Nanos all = clock_.now() - start;
     SlowestStatements::of_process().note("read", reader.sql(), all, start + all);
-    if (slow_log_.is_slow(all)) slow_log_.add("read", reader.sql(), reader.parameters(), all);
+    if (slow_log_.is_slow(all) && !query.is_probe)
+      slow_log_.add("read", reader.sql(), reader.parameters(), all);
     if (error.ok()) {
       const std::chrono::duration<double> took = all;
       sink.done(reader.flags().timings ? took.count() : 0);

@@ -17,7 +17,7 @@ def node(emptied):
 
 
 FIXED = {
-    "Access-Control-Allow-Methods": "OPTIONS, GET, POST",
+    "Access-Control-Allow-Methods": "OPTIONS, GET, POST, DELETE",
     "Access-Control-Allow-Headers": "Content-Type, Idempotency-Key",
 }
 

@@ -155,6 +155,7 @@ void look_at_store(const net::Parameters& parameters, std::shared_ptr<net::Reply
   }
   execution::Query query;
   command::RequestBuilder(query.request, {}).begin_statement("SELECT 1");
+  query.is_probe = true;
   query.level = sync && !behind ? execution::Level::kLinearizable : execution::Level::kNone;
   query.linearizable_timeout = parameters.duration("timeout", 30s);
   query.timeout = query.linearizable_timeout;
