@@ -1415,7 +1415,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "503": {$ref: "#/components/responses/Unavailable"}
+        "503": {$ref: "#/components/responses/ClusterUnavailable"}
     post:
       operationId: transferLeadership
       tags: [Cluster]
@@ -1437,15 +1437,10 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NoSuchNode"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500":
-          description: |
-            The transfer failed. As in rqlite, this is also the status if the node is unknown, is
-            not a voter or already leads, and with `wait` if there is no other voter.
-          content:
-            text/plain:
-              schema: {type: string}
-        "503": {$ref: "#/components/responses/Unavailable"}
+        "500": {$ref: "#/components/responses/ClusterFailed"}
+        "503": {$ref: "#/components/responses/ClusterUnavailable"}
   /remove:
     delete:
       operationId: removeNode
@@ -1474,8 +1469,64 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/Failed"}
-        "503": {$ref: "#/components/responses/Unavailable"}
+        "500": {$ref: "#/components/responses/ClusterFailed"}
+        "503": {$ref: "#/components/responses/ClusterUnavailable"}
+  /promote:
+    post:
+      operationId: promoteNode
+      tags: [Cluster]
+      summary: Make a non-voter a voter
+      x-permissions: [promote]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/NodeId"}
+      responses:
+        "200":
+          description: The node has this role now. No body.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {description: "The body is invalid (no body), or a parameter is (plain text)."}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NoSuchNode"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/ClusterFailed"}
+        "503": {$ref: "#/components/responses/ClusterUnavailable"}
+  /demote:
+    post:
+      operationId: demoteNode
+      tags: [Cluster]
+      summary: Make a voter a non-voter
+      x-permissions: [demote]
+      parameters:
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/NodeId"}
+      responses:
+        "200":
+          description: The node has this role now. No body.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {description: "The body is invalid (no body), or a parameter is (plain text)."}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NoSuchNode"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/ClusterFailed"}
+        "503": {$ref: "#/components/responses/ClusterUnavailable"}
   /scrub:
     post:
       operationId: scrub
@@ -1887,8 +1938,8 @@ components:
     errors:
       name: errors
       in: query
-      description: "Return only `error` (`v1`) or only `error_v2` (`v2`). Default: both."
-      schema: {type: string, enum: [v1, v2]}
+      description: "Return only `error` (`v1`) or only `error_v2` (`v2`). With any other value, both."
+      schema: {type: string}
     fmt:
       name: fmt
       in: query
@@ -2275,6 +2326,25 @@ components:
       content:
         text/plain:
           schema: {type: string}
+    NoSuchNode:
+      description: No member has this ID.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/ClusterError"}
+    ClusterFailed:
+      description: The change was refused or failed, or its outcome is unknown. The error says which.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/ClusterError"}
+        text/plain:
+          schema: {type: string}
+    ClusterUnavailable:
+      description: The node is starting, stopping or overloaded, or has no leader.
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/ClusterError"}
+        text/plain:
+          schema: {type: string}
     NotRepresentable:
       description: |
         JSON cannot represent a result, such as an infinite number without `verbatim`. The statements
@@ -2656,6 +2726,12 @@ components:
         skipped: {type: integer, description: "Need `force`, or are larger than the queue."}
         error: {type: string}
 
+    ClusterError:
+      type: object
+      required: [error]
+      properties:
+        error: {type: string}
+        message: {type: string, description: "The text that 0.6.0 sent, if it differs."}
     NodeId:
       type: object
       required: [id]

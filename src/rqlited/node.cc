@@ -225,6 +225,7 @@ Status Node::open_api() {
   api.allowed_origin = options_.http_allow_origin;
   api.queue_requests_are_atomic = options_.queue_tx;
   api.queues_without_leader = options_.queue_noleader;
+  api.captures_changes = !options_.cdc_config.empty();
   api.slow_log = slow_log_of(options_);
   api.copies = options_.vacuum_into_dir;
   api.data_directory = options_.data_directory;

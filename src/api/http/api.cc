@@ -8,6 +8,7 @@
 #include "api/http/activity.h"
 #include "api/http/admin/backup.h"
 #include "api/http/admin/load.h"
+#include "api/http/admin/member_commands.h"
 #include "api/http/admin/membership.h"
 #include "api/http/admin/status.h"
 #include "api/http/checked_headers.h"
@@ -61,6 +62,7 @@ struct Traits {
   // If set, other requests for its path go to a later route.
   bool (*takes)(const net::Request&) = nullptr;
   bool sends_events = false;
+  bool fails_in_json = false;
 };
 using Body = Traits::Body;
 
@@ -142,7 +144,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   using enum Policy;
   using auth::or_limited;
   // clang-format off
-  static const std::array<Route, 59> kRoutes{{
+  static const std::array<Route, 61> kRoutes{{
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
        delegated(execute_queued), kOfQueued},
       {"/db/execute", true, "POST", or_limited({kExecute}), net::kJsonType, Counter::kExecutions,
@@ -202,7 +204,11 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/reap", false, "POST", {kSnapshot}, {}, Counter::kUserReaps,
        local(reap)},
       {"/remove", true, "DELETE", {kRemove}, {}, {},
-       routed(kCommand, remove_operation()), {.name = "remove node"}},
+       routed(kCommand, remove_operation()), {.name = "remove node", .fails_in_json = true}},
+      {"/promote", false, "POST", {kPromote}, {}, {},
+       routed(kCommand, role_operation(true)), {.name = "promote", .fails_in_json = true}},
+      {"/demote", false, "POST", {kDemote}, {}, {},
+       routed(kCommand, role_operation(false)), {.name = "demote", .fails_in_json = true}},
       {"/status", true, "GET", {kStatus}, net::kJsonType, Counter::kStatus,
        local(status)},
       {"/metrics", false, "GET", {kStatus}, {}, {},
@@ -210,7 +216,8 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
       {"/nodes", true, "GET", {kStatus}, net::kJsonType, {},
        local(nodes)},
       {"/leader", false, "POST", {kLeaderOps}, net::kJsonType, {},
-       routed(kOnce, step_down_operation()), {.name = "stepdown", .takes = is_post}},
+       routed(kOnce, step_down_operation()),
+       {.name = "stepdown", .takes = is_post, .fails_in_json = true}},
       {"/leader", false, "GET", {kLeaderOps}, net::kJsonType, {},
        local(show_leader)},
       {"/scrub", false, "POST", {kLeaderOps}, net::kJsonType, {},
@@ -572,7 +579,8 @@ std::optional<net::Response> Api::judge(const Route& route, const auth::Decision
 net::Response Api::unauthorized(const Route& route, const auth::Decision& decision,
                                 const Caller& caller) {
   if (caller.is_forwarded) {
-    return net::Response::text(401, "remote " + std::string(route.traits.name) + " not authorized");
+    const std::string why = "remote " + std::string(route.traits.name) + " not authorized";
+    return route.traits.fails_in_json ? json_failure(401, why) : net::Response::text(401, why);
   }
   if (hrana::endpoint_at(route.path)) return libsql_unauthorized(route.path, decision.why);
   if (route.path == kMcpPath) return mcp::unauthorized(decision.why);

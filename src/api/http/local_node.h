@@ -72,6 +72,7 @@ class LocalNode {
     std::string allowed_origin;              // -http-allow-origin: see OriginPolicy
     bool queue_requests_are_atomic = false;  // -write-queue-tx
     bool queues_without_leader = false;      // -write-queue-noleader
+    bool captures_changes = false;           // -cdc-config
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string data_directory = {};
     std::string database = {};           // -database

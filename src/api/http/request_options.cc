@@ -6,13 +6,13 @@
 #include "api/http/local_node.h"
 #include "api/mcp/protocol.h"
 #include "cluster/port/cluster.h"
+#include "common/base/text.h"
 
 namespace rqlite::http {
 namespace {
 
-// net::Parameters refuses other values.
 results::ErrorForm error_form_of(const net::Parameters& parameters) {
-  const std::string_view form = parameters.text("errors", "");
+  const std::string form = to_lower(parameters.text("errors", ""));
   return form == "v1"   ? results::ErrorForm::kText
          : form == "v2" ? results::ErrorForm::kObject
                         : results::ErrorForm::kBoth;

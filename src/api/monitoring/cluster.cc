@@ -198,6 +198,10 @@ void add_cluster_counts(CounterMaps& maps, Cluster& cluster) {
                     {"num_unregistered_handlers", counters.unknown_routes}});
   put(maps["store"], {{"num_joins", counters.membership.joins},
                       {"num_ignored_joins", counters.membership.ignored_joins},
+                      {"num_promotes", counters.membership.promotes},
+                      {"num_demotes", counters.membership.demotes},
+                      {"num_ignored_promotes", counters.membership.ignored_promotes},
+                      {"num_ignored_demotes", counters.membership.ignored_demotes},
                       {"num_removed_before_joins", counters.membership.removed_before_joins},
                       {"nodes_reaped_ok", counters.membership.reaped},
                       {"nodes_reaped_failed", counters.membership.failed_reaps},

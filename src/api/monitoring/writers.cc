@@ -43,7 +43,7 @@ constexpr Part kParts[] = {
     {"http",
      "queued_executions_failed queued_executions_leadership_lost queued_executions_no_leader "
      "queued_executions_not_leader queued_executions_num_stmts_rx queued_executions_num_stmts_tx "
-     "queued_executions_ok queued_executions_unknown_error"},
+     "queued_executions_ok queued_executions_retry_limited queued_executions_unknown_error"},
     {"mux", "num_connections_handled num_tls_cert_fetched num_unregistered_handlers"},
     {"proto",
      "num_compressed_bytes num_compressed_requests num_compression_misses num_precompressed_bytes "
@@ -66,6 +66,7 @@ constexpr Part kParts[] = {
      "nodes_reaped_ok num_auto_optimizes num_auto_optimizes_failed num_auto_restores "
      "num_auto_restores_failed num_auto_restores_skipped num_auto_vacuums "
      "num_auto_vacuums_failed num_backups num_boots num_compressed_commands num_db_stats_errors "
+     "num_demotes num_ignored_demotes num_ignored_promotes num_promotes "
      "num_ignored_joins num_joins num_loads num_provider_checks num_provider_provides "
      "num_provider_provides_fail num_recoveries num_removed_before_joins num_restores "
      "num_restores_failed num_restores_start num_restores_start_skipped num_snapshot_persists "

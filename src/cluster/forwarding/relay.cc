@@ -16,10 +16,10 @@ namespace {
 constexpr std::array<std::string_view, 6> kRequestHeaders = {
     "Authorization", "Content-Type", "Idempotency-Key", "Accept", "Accept-Encoding", "Mcp-Name"};
 // The response headers that are passed back. This node adds those that all its responses have.
-constexpr std::array<std::string_view, 11> kResponseHeaders = {
+constexpr std::array<std::string_view, 12> kResponseHeaders = {
     "Content-Type",     "X-Rqlite-Served-By",  "X-Rqlite-Sequence-Number", "Retry-After",
     "Content-Encoding", "Content-Disposition", "Idempotency-Replayed",     "Location",
-    "X-Rqlite-Node",    "X-Rqlite-Error-Line", "X-Rqlite-Outcome"};
+    "X-Rqlite-Node",    "X-Rqlite-Error-Line", "X-Rqlite-Outcome",         "X-Rqlite-Warning"};
 // Larger response bodies are streamed.
 constexpr std::size_t kCollectedBytes = 256 << 10;
 

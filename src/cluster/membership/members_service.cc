@@ -40,6 +40,8 @@ MembersService::MembersService(MembershipLog& membership_log, net::Client& clien
       pause_(std::make_shared<Pause>(clock)),
       changer_(membership_log, clock, pause_, options_.change_timeout),
       admission_(membership_log, changer_, clock, counters, options_.connect_timeout),
+      role_changes_(membership_log, changer_, clock, counters,
+                    [this] { return hand_over_now(""); }),
       detector_(membership_log.raft_id(), {kMembersCheckInterval, options_.missed_after},
                 std::move(heard_at),
                 [this](const replica::Membership::Entry& entry) { return reap_after(entry); }),
@@ -59,10 +61,12 @@ void MembersService::run() {
     if (const auto job = jobs_->next(look_at)) job();
     if (pause_->is_stopped() || clock_.now() < look_at) continue;
     look_after_members();
+    role_changes_.look();
     if (options_.on_look) options_.on_look();
     look_at = clock_.now() + kMembersCheckInterval;
   }
   jobs_->refuse_all();
+  role_changes_.refuse_all();
 }
 
 void MembersService::look_after_members() {
@@ -272,6 +276,11 @@ Status MembersService::remove_now(const std::string& node_id) {
     return {Code::kNotLeader, "not leader"};
   }
   return changer_.change(raft::ChangeKind::kRemove, {*id, entry.member});
+}
+
+void MembersService::change_role(const RoleChanges::Change& change) {
+  jobs_->post([this, change] { role_changes_.begin(change); },
+              [then = change.then] { then(stopping()); });
 }
 
 void MembersService::hand_over(std::string node_id, Done then) {

@@ -11,6 +11,7 @@
 #include "cluster/membership/jobs.h"
 #include "cluster/membership/join_probe.h"
 #include "cluster/membership/membership_changer.h"
+#include "cluster/membership/role_changes.h"
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/clock.h"
 #include "common/base/pause.h"
@@ -20,9 +21,9 @@
 
 namespace rqlite::membership {
 
-// Changes the membership as the leader: lets nodes join, removes them, hands over leadership. While
-// this node leads, it also makes voters of members that have caught up, and removes members that
-// were silent for too long.
+// Changes the membership as the leader: lets nodes join, changes their roles, removes them, hands
+// over leadership. While this node leads, it also makes voters of members that have caught up, and
+// removes members that were silent for too long.
 //
 // Does one thing at a time, on a thread of its own, which waits for other nodes and for the log.
 // All waits have a timeout, and end at stop(). Thread-safe.
@@ -60,6 +61,7 @@ class MembersService {
   // Removing a node that is no member succeeds.
   using Done = std::function<void(const Status&)>;
   void remove(const std::string& node_id, const Done& then);
+  void change_role(const RoleChanges::Change& change);
   // Hands over leadership to this node; empty: to the voter with the most log entries.
   void hand_over(std::string node_id, Done then);
 
@@ -103,6 +105,7 @@ class MembersService {
   // Used by the thread.
   MembershipChanger changer_;
   Admission admission_;
+  RoleChanges role_changes_;
   FailureDetector detector_;
   int probes_ = 0;  // in flight
   bool asks_for_levels_ = false;

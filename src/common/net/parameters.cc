@@ -88,9 +88,6 @@ std::optional<std::string> Parameters::check() const {
       return std::string(name) + " is not a valid integer";
     }
   }
-  if (const std::string* errors = find("errors"); errors && *errors != "v1" && *errors != "v2") {
-    return "errors must be v1 or v2";
-  }
   const std::string* q = find("q");
   if (q != nullptr && q->empty()) return "query parameter not set";
   return std::nullopt;

@@ -28,6 +28,7 @@ constexpr std::array kCommands{
     Command{".consistency", ".consistency [none|weak|linearizable|strong]",
             "Show or set the read consistency of .tables, .indexes and .schema",
             show_or_set_consistency},
+    Command{".demote", ".demote NODEID", "Make a voter a non-voting node", demote_node},
     Command{".describe", ".describe [TABLE]",
             "List the columns of a table, or all tables and views", describe_table},
     Command{".dry-run", ".dry-run SQL",
@@ -68,6 +69,7 @@ constexpr std::array kCommands{
             set_output, /*is_relied_on=*/true},
     Command{".pager", ".pager [on|off|COMMAND]",
             "Show or set the program for results that do not fit the screen", show_or_set_pager},
+    Command{".promote", ".promote NODEID", "Make a non-voting node a voter", promote_node},
     Command{".queue", ".queue [NUMBER|ACTION]",
             "Show the node's write queue, or the outcome of a queued write. Actions for dead "
             "letters: failed [N], resend all, resend [--to] NUMBER [--force], discard [--to] "

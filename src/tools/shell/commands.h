@@ -80,6 +80,8 @@ Status describe_table(Session& session, const std::string& argument);
 Status check_ready(Session& session, const std::string& argument);
 Status reap_snapshots(Session& session, const std::string& argument);
 Status remove_node(Session& session, const std::string& argument);
+Status promote_node(Session& session, const std::string& argument);
+Status demote_node(Session& session, const std::string& argument);
 Status take_snapshot(Session& session, const std::string& argument);
 Status change_leader(Session& session, const std::string& argument);
 

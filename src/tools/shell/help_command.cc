@@ -28,7 +28,7 @@ constexpr std::array kHelpTopics{
     HelpTopic{"Backups", ".backup .dump .restore .boot", ".backup shop.sqlite"},
     HelpTopic{"Mistakes", ".dry-run .history .at .undo",
               ".dry-run DELETE FROM orders WHERE total = 0"},
-    HelpTopic{"Cluster", ".nodes .leader .stepdown .remove", ".nodes all"},
+    HelpTopic{"Cluster", ".nodes .leader .stepdown .promote .demote .remove", ".nodes all"},
     HelpTopic{"Node", ".ready .status .queue .expvar .snapshot .reap .sysdump", ".queue failed"},
     HelpTopic{"Session", ".show .pager .bail .consistency .forcewrites .help .exit .quit",
               ".pager off"},

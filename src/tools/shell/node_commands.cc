@@ -48,6 +48,22 @@ std::string condition(const std::string& column, const std::string& argument) {
 
 const curl::Headers kJsonBody{{"Content-Type", "application/json"}};
 
+// `action` is also the route.
+Status change_member(Session& session, const std::string& method, const std::string& action,
+                     const std::string& id) {
+  if (id.empty()) return invalid("please specify the ID of the node to " + action);
+  const Result<curl::Response> response = session.request_any(
+      {.method = method, .url = action, .headers = kJsonBody, .body = json_with_id(id)});
+  if (!response.ok()) return response.error();
+  if (response->status != 200) {
+    const Result<JsonDocument> json = JsonDocument::parse(response->body);
+    session.console().explain(json.ok() ? text_of((*json)["error"]) : response->body);
+    return {Code::kFailed, "server responded with: " + status_text(response->status)};
+  }
+  session.console().explain(response->header("X-Rqlite-Warning").value_or(""));
+  return {};
+}
+
 }  // namespace
 
 Status show_expvar(Session& session, const std::string& argument) {
@@ -128,16 +144,15 @@ Status reap_snapshots(Session& session, const std::string& /*argument*/) {
 }
 
 Status remove_node(Session& session, const std::string& argument) {
-  if (argument.empty()) return invalid("please specify the ID of the node to remove");
-  const Result<curl::Response> response = session.request_any(
-      {.method = "DELETE", .url = "remove", .headers = kJsonBody, .body = json_with_id(argument)});
-  if (!response.ok()) return response.error();
-  if (response->status != 200) {
-    session.console().explain(response->body);
-    return {Code::kFailed, "server responded with: " + status_text(response->status)};
-  }
-  session.console().explain(response->header("X-Rqlite-Warning").value_or(""));
-  return {};
+  return change_member(session, "DELETE", "remove", argument);
+}
+
+Status promote_node(Session& session, const std::string& argument) {
+  return change_member(session, "POST", "promote", argument);
+}
+
+Status demote_node(Session& session, const std::string& argument) {
+  return change_member(session, "POST", "demote", argument);
 }
 
 Status take_snapshot(Session& session, const std::string& argument) {

@@ -72,7 +72,7 @@ SERVED = [
     ("GET", "/db/execute", None, 405, False),
     ("GET", "/nowhere", None, 404, False),
     ("OPTIONS", "/db/query", None, 200, False),
-    ("POST", "/leader", {"id": "ghost"}, 500, False),
+    ("POST", "/leader", {"id": "ghost"}, 404, False),
     ("DELETE", "/remove", "{}", 400, False),
     ("GET", "/db/backup", None, 200, False),
     ("GET", "/db/backup?fmt=sql", None, 200, False),

@@ -139,8 +139,7 @@ def test_read_only_node_is_a_member(make_member):
         for wait in ("", "?wait"):
             reply = node.client.send("POST", "/leader" + wait, {"id": "2"},
                                      {"Content-Type": "application/json"})
-            assert (reply.status, reply.text) == (
-                500, "stepdown: cannot step down to a non-voting node\n")
+            assert (reply.status, reply.json["error"]) == (500, "cannot step down to a non-voting node")
     # It does not count.
     reader.kill()
     first.client.must([INSERT, 1])

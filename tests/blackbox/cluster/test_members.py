@@ -86,7 +86,7 @@ STEP_DOWN_OK = [
     ('{"id":null}', "application/json"), ("null", "application/json"), ("null junk", "text/plain"),
     ('{"x": 1, "ID": null} trailing', "application/json"),
     ('{"id": "ghost", "iD": ""}', "application/json"),  # the last of equal keys
-    ('{"id":"ghost"}', "text/plain"),  # not read
+    ("id=ghost", "application/x-www-form-urlencoded"),
 ]
 
 
@@ -96,13 +96,14 @@ def test_leadership_transfer_on_single_node_succeeds(node, body, content_type):
     reply = node.client.send("POST", "/leader", body, headers)
     assert (reply.status, reply.body, reply.headers["Content-Type"]) == (200, b"", JSON)
     assert reply.headers["X-Rqlite-Served-By"] == node.address
+    assert ("X-Rqlite-Warning" in reply.headers) == (body or "").endswith(("junk", "trailing", "=ghost"))
 
 
 STEP_DOWN_FAILS = [
-    ('{"id":"ghost"}', "", 500, "stepdown: node not found in cluster"),
-    ('{"Id":"ghost"}', "?wait", 500, "stepdown: node not found in cluster"),
-    (None, "?wait", 500, "stepdown: cannot find peer"),
-    ("{}", "?wait&timeout=1s&redirect", 500, "stepdown: cannot find peer"),
+    ('{"id":"ghost"}', "", 404, "node not found in cluster"),
+    ('{"Id":"ghost"}', "?wait", 404, "node not found in cluster"),
+    (None, "?wait", 500, "cannot find peer"),
+    ("{}", "?wait&timeout=1s&redirect", 500, "cannot find peer"),
     ("{", "", 400, "invalid JSON: unexpected EOF"),
     ('{"id": "a', "", 400, "invalid JSON: unexpected EOF"),
     ("[]", "", 400, r"invalid JSON: .+"),
@@ -115,17 +116,19 @@ STEP_DOWN_FAILS = [
 @pytest.mark.parametrize("body, query, status, message", STEP_DOWN_FAILS)
 def test_leadership_transfer_to_invalid_node_fails(client, body, query, status, message):
     reply = client.send("POST", "/leader" + query, body, {"Content-Type": "application/json"})
-    assert reply.status == status and re.fullmatch(message + "\n", reply.text), reply.text
-    assert reply.headers["Content-Type"] == TEXT
+    assert (reply.status, reply.headers["Content-Type"]) == (status, TEXT if status == 400 else JSON)
+    if status == 400:
+        assert re.fullmatch(message + "\n", reply.text), reply.text
+    else:
+        assert reply.json == {"error": message, "message": "stepdown: " + message}
     assert "X-Rqlite-Served-By" not in reply.headers
 
 
 def test_leadership_transfer_to_leader_itself_fails(node):
     for query in ("", "?wait"):
         reply = node.client.send("POST", "/leader" + query, {"id": node.raft_address},
-                                 {"Content-Type": "application/json; charset=utf-8"})
-        assert (reply.status, reply.text) == (
-            500, "stepdown: cannot step down to the current Leader\n")
+                                 {"Content-Type": "text/plain"})
+        assert (reply.status, reply.json["error"]) == (500, "cannot step down to the current Leader")
 
 
 def test_leadership_transfer_accepts_chunked_body(node):
@@ -133,7 +136,7 @@ def test_leadership_transfer_accepts_chunked_body(node):
                               b"Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n"
                               b"Connection: close\r\n\r\n6\r\n{\"id\":\r\n8\r\n\"ghost\"}\r\n"
                               b"0\r\n\r\n")
-    assert received.endswith(b"\r\n\r\nstepdown: node not found in cluster\n")
+    assert b'\r\n\r\n{"error":"node not found in cluster"' in received
 
 
 # Removing nodes.
@@ -159,6 +162,5 @@ def test_remove_of_unknown_node_succeeds(node, body):
 
 def test_remove_of_only_node_fails(node):
     reply = delete(node.client, "/remove", {"id": node.raft_address})
-    assert (reply.status, reply.text) == (
-        500, "need at least one voter in configuration: {[]}\n")
+    assert (reply.status, reply.json) == (500, {"error": "need at least one voter in configuration: {[]}"})
     node.client.must("CREATE TABLE IF NOT EXISTS t(n)")

@@ -148,7 +148,7 @@ def bodies(path, database):
         yield database
         yield database + bytes(3 * MEBI)  # which would go into a file
         yield f"DROP TABLE {SECRET}".encode()
-    elif path.startswith("/remove"):
+    elif path in ("/remove", "/promote", "/demote"):
         yield json.dumps({"id": "x"}).encode()
     else:
         yield json.dumps([f"DROP TABLE {SECRET}"]).encode()
@@ -298,7 +298,7 @@ def test_invalid_body_returns_client_error(open_node):
                 assert (reply.status, reply.text) == (503, "EOF\n")  # as clients know it
                 continue
             told = reply.status == 200 and '"error":' in reply.text
-            refused = 400 <= reply.status < 500 and (reply.body or route.path == "/remove")
+            refused = 400 <= reply.status < 500 and (reply.body or route.path in ("/remove", "/promote", "/demote"))
             if not told and not refused and (route.path, body) not in SENSE:
                 taken.append((route.path, body[:20], reply.status, reply.text[:80]))
     assert not taken

@@ -145,8 +145,8 @@ def test_errors_parameter_selects_error_format(crowded):
     timeout = crowded.execute(["INSERT INTO again(n) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL "
                                "SELECT i + 1 FROM n) SELECT max(i) FROM n"], db_timeout="300ms", errors="v2")
     assert timeout.results == [{"error_v2": {"message": "execute timeout"}}]
-    wrong = crowded.execute(["SELECT 1"], errors="v9")
-    assert (wrong.status, wrong.text) == (400, "errors must be v1 or v2\n")
+    for form, fields in (("V1", ["error"]), ("v9", ["error", "error_v2"]), ("", ["error", "error_v2"])):
+        assert sorted(crowded.execute(["blah"], errors=form).results[0]) == fields
 
 
 def test_errors_are_in_place_of_results(crowded):

@@ -85,7 +85,7 @@ def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, lea
         # It does not want to lead while that lasts.
         reply = new.client.send("POST", "/leader?wait", {"id": "1"},
                                 {"Content-Type": "application/json"})
-        assert (reply.status, reply.text) == (500, "stepdown: leadership transfer timeout\n")
+        assert (reply.status, reply.json["error"]) == (500, "leadership transfer timeout")
     finally:
         for each in clients:
             each.stop()

@@ -7,8 +7,8 @@ from typing import NamedTuple
 from node import ROOT
 
 JSON = "application/json; charset=utf-8"
-ALL = ["backup", "execute", "history", "join", "join-read-only", "leader-ops", "load", "query", "ready",
-       "remove", "snapshot", "status", "ui"]
+ALL = ["backup", "demote", "execute", "history", "join", "join-read-only", "leader-ops", "load", "promote",
+       "query", "ready", "remove", "snapshot", "status", "ui"]
 
 
 class Route(NamedTuple):
@@ -77,6 +77,8 @@ ROUTES = [
     Route("POST", "/activity?stop=1.1", ["leader-ops"], JSON),
     Route("POST", "/scrub", ["leader-ops"], JSON),
     Route("DELETE", "/remove", ["remove"], None),
+    Route("POST", "/promote", ["promote"], None),
+    Route("POST", "/demote", ["demote"], None),
     Route("GET", "/nodes", ["status"], JSON),
     Route("GET", "/leader", ["leader-ops"], JSON),
     Route("POST", "/leader", ["leader-ops"], JSON),

@@ -41,6 +41,8 @@ ROUTES = [
     ("/slow-query", "GET POST", JSON, [], ["/slow-query/"]),
     ("/activity", "GET POST", JSON, [], ["/activity/"]),
     ("/remove", "DELETE", None, ["/removeX", "/remove/x"], []),
+    ("/promote", "POST", None, [], ["/promote/"]),
+    ("/demote", "POST", None, [], ["/demoteX"]),
     ("/status", "GET", JSON, ["/statusX", "/status/x"], []),
     ("/metrics", "GET", None, [], ["/metrics/"]),
     ("/nodes", "GET", JSON, ["/nodesX"], []),

@@ -133,10 +133,12 @@ TEST_F(ApiTest, ReportsUnopenedStore) {
     EXPECT_EQ(ask(line), "503 store not open\n") << line;
     EXPECT_THAT(response_.headers, Contains(Pair("Retry-After", "1"))) << line;
   }
-  EXPECT_EQ(ask("DELETE /remove", R"({"id":"a"})"), "503 store not open\n");
+  EXPECT_EQ(ask("DELETE /remove", R"({"id":"a"})"), R"(503 {"error":"store not open"})");
+  EXPECT_EQ(ask("POST /demote", R"({"id":"a"})"), R"(503 {"error":"store not open"})");
   EXPECT_EQ(ask("GET /nodes?ver=2"), "503 store nodes: store not open\n");
-  EXPECT_EQ(ask("GET /leader"), "503 leader not found\n");
-  EXPECT_EQ(ask("POST /leader?wait"), "503 stepdown: store not open\n");
+  EXPECT_EQ(ask("GET /leader"), R"(503 {"error":"leader not found"})");
+  EXPECT_EQ(ask("POST /leader?wait"),
+            R"(503 {"error":"store not open","message":"stepdown: store not open"})");
   EXPECT_EQ(ask("GET /readyz"), "503 [+]node ok\n[+]leader does not exist");
   EXPECT_EQ(ask("GET /readyz?noleader"), "200 [+]node ok");
 }

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "api/http/admin/membership.h"
+#include "api/http/admin/member_commands.h"
 
 namespace rqlite::http {
 namespace {
@@ -11,13 +11,13 @@ std::string show(const Result<std::string>& id) {
 }
 
 TEST(NodeIdBodyTest, RemovalBodyMustContainOnlyAnId) {
-  EXPECT_EQ(show(read_node_to_remove(R"({"id":"a"})")), "'a'");
-  EXPECT_EQ(show(read_node_to_remove(" {\"id\" : null} \n")), "''");
-  EXPECT_EQ(show(read_node_to_remove(R"({"id":"a","id":"b"})")), "'b'");
+  EXPECT_EQ(show(read_node_id(R"({"id":"a"})")), "'a'");
+  EXPECT_EQ(show(read_node_id(" {\"id\" : null} \n")), "''");
+  EXPECT_EQ(show(read_node_id(R"({"id":"a","id":"b"})")), "'b'");
   for (const char* body :
        {"", "null", "[]", "{}", R"({"id":1})", R"({"ID":"a"})", R"({"id":"a"} x)",
         R"({"id":"a","x":"b"})", R"({"id":"a")", R"({"id":{"id":"a"}})"}) {
-    EXPECT_FALSE(read_node_to_remove(body).ok()) << body;
+    EXPECT_FALSE(read_node_id(body).ok()) << body;
   }
 }
 

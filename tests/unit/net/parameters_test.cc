@@ -80,13 +80,6 @@ TEST(ParametersTest, ValuesAreCheckedInTheOrderThatClientsKnow) {
   EXPECT_EQ(error("q"), "query parameter not set");
 }
 
-TEST(ParametersTest, ErrorsParameterMustBeV1OrV2) {
-  EXPECT_EQ(error("errors=v1"), "");
-  EXPECT_EQ(error("errors=v2"), "");
-  EXPECT_EQ(error("errors=v3"), "errors must be v1 or v2");
-  EXPECT_EQ(error("errors"), "errors must be v1 or v2");
-}
-
 TEST(ParametersTest, DurationsThatAreNone) {
   for (const char* value :
        {"", "1", "1d", "1S", "%201s", "1s%20", "1e3s", "1m1", "2562048h", "+1s"}) {

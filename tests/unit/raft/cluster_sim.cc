@@ -214,10 +214,10 @@ void ClusterSim::change_members() {
         break;
       }
       break;
-    case 2: {  // a voter leaves, perhaps the leader
+    case 2: {  // a voter leaves or is demoted, perhaps the leader
       if (members.voters.size() < 2) return;
-      (void)leads->propose_change(ChangeKind::kRemove,
-                                  members.voters[random_.below(members.voters.size())]);
+      const ChangeKind kind = random_.chance(0.3) ? ChangeKind::kAddLearner : ChangeKind::kRemove;
+      (void)leads->propose_change(kind, members.voters[random_.below(members.voters.size())]);
       break;
     }
     default:

@@ -38,7 +38,7 @@ void SimOperator::act(Random& random) {
     leader->load(database_to_load(world_), false);
   }
   if (random.chance(0.03)) add_member(*leader);
-  if (random.chance(0.01)) remove_member(random, *leader);
+  if (random.chance(0.02)) remove_member(random, *leader);
   if (random.chance(0.1)) leader->scrub(100 + random.below(3000));
   if (random.chance(0.003)) {
     world_.note("history is erased");
@@ -92,8 +92,10 @@ void SimOperator::remove_member(Random& random, SimNode& leader) {
   // The last member that captured a change may have no time to send it.
   if (members.voters.size() < 2 || world_.captures_changes) return;
   const raft::RaftId id = members.voters[random.below(members.voters.size())];
-  world_.note(fmt::format("{} is removed", id.value()));
-  leader.change_members(raft::ChangeKind::kRemove, id);
+  // add_member() promotes a demoted member again.
+  const bool stays = command::can_demote(leader.database().view().level()) && random.chance(0.5);
+  world_.note(fmt::format("{} is {}", id.value(), stays ? "demoted" : "removed"));
+  leader.change_members(stays ? raft::ChangeKind::kAddLearner : raft::ChangeKind::kRemove, id);
 }
 
 void SimOperator::switch_off_removed(SimNode& leader) {

@@ -246,9 +246,9 @@ pub unsafe extern "C" fn raft_core_apply_change(core: *mut Core, data: Slice, co
     if let Ok(state) = core.node.apply_conf_change(&change) {
         core.node.store().set_conf_state(state);
     }
-    // raft-rs leaves it to its caller to make a removed leader step down.
+    // raft-rs leaves it to its caller to make a removed or demoted leader step down.
     let raft = &mut core.node.raft;
-    if raft.state == StateRole::Leader && raft.prs().get(raft.id).is_none() {
+    if raft.state == StateRole::Leader && !raft.promotable() {
         raft.become_follower(raft.term, raft::INVALID_ID);
     }
     core.settle();
