@@ -1,0 +1,14 @@
+# Builds an image from source: docker build -t rqlite .
+# docs/operations/install.md describes its arguments and variables.
+FROM debian:13-slim AS build
+COPY . /src
+RUN /src/packaging/image/from-source /out
+
+FROM debian:13-slim
+COPY --from=build /out /
+RUN /usr/local/share/rqlite/prepare-system
+USER rqlite
+VOLUME /rqlite/file
+EXPOSE 4001 4002
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["run"]
