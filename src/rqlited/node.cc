@@ -583,10 +583,14 @@ Status Node::open_store() {
     changes_.set_leads(leads);
     if (std::exchange(led, leads) != leads && discovery_) discovery_->on_leadership_change();
   };
-  store->on_members = [this](const std::string& cluster_id, const std::string& secret,
-                             const replica::Membership& members) {
+  store->on_members = [this, votes = !options_.raft_non_voter](
+                          const std::string& cluster_id, const std::string& secret,
+                          const replica::Membership& members) mutable {
     cluster_->on_members(cluster_id, secret, members);
     changes_.on_members(cluster_id, members);
+    const replica::Membership::Entry* self = members.find(cluster_->options().raft_id);
+    if (self != nullptr && std::exchange(votes, self->member.wants_vote) != self->member.wants_vote)
+      say_role(options_, votes);
   };
   store->scrub = [this](const std::function<void(Status)>& then) { start_scrub(then); };
   store->recovery = peers_.recovery;

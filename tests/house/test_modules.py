@@ -14,7 +14,7 @@ FOREIGN = {
     "storage/raft/core_abi.h": ("src/storage/raft/core.cc",),
     "boost/": ("src/common/net/",),
     "openssl/": ("src/common/net/", "src/common/age/", "src/services/backup/", "src/api/auth/",
-                 "src/services/history/"),
+                 "src/services/history/", "src/common/curl/aws_signature.cc"),
     "archive": ("src/storage/sqlite/",),
     "zlib.h": ("src/common/base/", "src/storage/sqlite/"),
     "crypt.h": ("src/api/auth/",),

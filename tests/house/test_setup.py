@@ -12,6 +12,7 @@ OFFERS = {"libboost1.74-dev": "1.74.0+ds1-23.1ubuntu3", "libboost1.83-dev": "1.8
           "clang-18": "1:18.1.3-1ubuntu1", "clang-19": "1:19.1.1-1ubuntu1", "clang-20": "1:20.1.2-0ubuntu1",
           "cargo": "1.75.0+dfsg0ubuntu1-0ubuntu7", "cargo-1.85": "1.85.1+dfsg0ubuntu2", "g++": "4:13.2.0-7ubuntu1",
           "ccache": "(none)"}
+FAKE_CARGO = '[ "$1" != --version ] || echo cargo 99.0.0'
 APT_CACHE = '[ "$1" = pkgnames ] && exec cut -d " " -f 1 offers\nshift\nfor name; do\n' \
             'awk -v n="$name" \'$1 == n { print n ":\\n  Installed: (none)\\n  Candidate: " $2 }\' offers\ndone'
 
@@ -22,7 +23,7 @@ def write_tools(folder, tools):
         (folder / name).chmod(0o755)
 
 
-def setup(path, profile="unit", **variables):
+def run_setup(path, profile="unit", **variables):
     return subprocess.run([ROOT / "scripts/setup", profile], capture_output=True, text=True,
                           env=os.environ | {"PATH": path} | variables)
 
@@ -30,13 +31,13 @@ def setup(path, profile="unit", **variables):
 def setup_with(folder, apt_get, profile="unit"):
     (folder / "offers").write_text("".join(f"{name} {version}\n" for name, version in OFFERS.items()))
     write_tools(folder, {"apt-get": apt_get, "apt-cache": APT_CACHE, "dpkg-query": "exit 1", "sudo": 'exec "$@"',
-                         "sleep": "", "cargo": "echo cargo 99.0.0"})
-    return setup(f"{folder}:{os.environ['PATH']}", profile)
+                         "sleep": "", "cargo": FAKE_CARGO})
+    return run_setup(f"{folder}:{os.environ['PATH']}", profile)
 
 
 def path_without(folder, *prefixes):
     """This machine's programs, except for those with such names, and a cargo that fetches nothing."""
-    write_tools(folder, {"cargo": "echo cargo 99.0.0"})
+    write_tools(folder, {"cargo": FAKE_CARGO})
     for program in [*Path("/usr/bin").iterdir(), Path(shutil.which("cmake"))]:
         if not program.name.startswith(prefixes) and not os.path.lexists(folder / program.name):
             (folder / program.name).symlink_to(program)
@@ -63,12 +64,12 @@ def test_setup_chooses_the_oldest_offer_that_is_new_enough(tmp_path):
 
 
 def test_setup_goes_on_without_apt_and_clang(tmp_path):
-    done = setup(path_without(tmp_path, "apt", "dpkg", "clang"), "run")
+    done = run_setup(path_without(tmp_path, "apt", "dpkg", "clang"), "run")
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 
 
 def test_setup_names_all_that_is_missing_at_once(tmp_path):
-    done = setup(path_without(tmp_path, "apt", "dpkg", "patch"), "run", PKG_CONFIG_LIBDIR=str(tmp_path))
+    done = run_setup(path_without(tmp_path, "apt", "dpkg", "patch"), "run", PKG_CONFIG_LIBDIR=str(tmp_path))
     assert done.returncode == 1
     for text in ("  patch\n", "the library libzstd 1.5,", "the library libedit 3.1,"):
         assert text in done.stderr

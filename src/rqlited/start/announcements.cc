@@ -83,14 +83,13 @@ void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember
         "the cluster still knows this node as {}: start it with -join to rename it to {}", known_as,
         options.node_id);
   }
-  const replica::Membership members = self.membership();
-  const replica::Membership::Entry* entry = members.find(self.raft_id());
-  if (entry != nullptr && entry->member.wants_vote == options.raft_non_voter) {
-    log("rqlited",
-        "this node stays a {}: -raft-non-voter applies only to a new member. See /promote and "
-        "/demote",
-        options.raft_non_voter ? "voter" : "non-voter");
-  }
+}
+
+void say_role(const Options& options, bool votes) {
+  log("rqlited", "this node is a {}{}", votes ? "voter" : "non-voter",
+      votes == options.raft_non_voter
+          ? ": -raft-non-voter counts only for a new member. See /promote and /demote"
+          : " again");
 }
 
 void say_what_is_left(const queue::WriteQueue::Left& left) {

@@ -49,6 +49,8 @@ void say_what_is_there(const std::string& directory, bool is_new);
 void say_what_is_kept(const std::string& folder);
 // Where clients can reach the node.
 void say_ready(const Options& options, bool is_encrypted, replica::ClusterMember& self);
+// The role of this member begins or ceases to contradict -raft-non-voter.
+void say_role(const Options& options, bool votes);
 // What is left in the queue after a stop.
 void say_what_is_left(const queue::WriteQueue::Left& left);
 

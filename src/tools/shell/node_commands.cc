@@ -57,8 +57,11 @@ Status change_member(Session& session, const std::string& method, const std::str
   if (!response.ok()) return response.error();
   if (response->status != 200) {
     const Result<JsonDocument> json = JsonDocument::parse(response->body);
-    session.console().explain(json.ok() ? text_of((*json)["error"]) : response->body);
-    return {Code::kFailed, "server responded with: " + status_text(response->status)};
+    const std::string why = json.ok() ? text_of((*json)["error"]) : response->body;
+    const std::string error = "server responded with: " + status_text(response->status);
+    if (action != "remove" && !why.empty()) return {Code::kFailed, error + ": " + why};
+    session.console().explain(why);
+    return {Code::kFailed, error};
   }
   session.console().explain(response->header("X-Rqlite-Warning").value_or(""));
   return {};

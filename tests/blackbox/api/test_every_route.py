@@ -50,8 +50,8 @@ def requests_for(node):
     yield "POST", "/", {"statements": [COUNT]}
     yield "DELETE", "/db/queue/failed?to=9000000000000000000"
     yield "DELETE", "/remove", {"id": "ghost"}
-    yield "POST", "/promote", {"id": "ghost"}
-    yield "POST", "/demote", {"id": "ghost"}
+    yield "POST", "/promote", {"id": "ghost"}, 404
+    yield "POST", "/demote", {"id": "ghost"}, 404
     yield "POST", "/db/cancel?key=k", None, 404
     yield "POST", "/activity?stop=1", None, 404
     yield "DELETE", "/db/history/jobs/999", None, 404

@@ -135,7 +135,7 @@ def test_backup_is_verified_restored_and_continued(start, backups, request, key,
     eventually(lambda: "this node has no -auto-backup-recipient" in restored.log())
     os.remove(key.path)
     restart_with(restored, *restored.flags, *key.recipient)
-    wait_until_stored(restored)
+    eventually(lambda: counts(restored)["num_uploads_ok"] == 1, within=120)
 
 
 def test_encryption_is_switched_on_and_off_for_an_idle_database(start, backups, home, key, other_key):

@@ -211,8 +211,9 @@ def test_leader_checks_forwarded_requests_against_its_own_credentials_file(unlik
             ("POST", "/db/request", ["INSERT INTO t(v) VALUES(1)"],
              "remote Request not authorized"),
             ("GET", "/db/backup", None, "remote backup not authorized"),
-            ("DELETE", "/remove", {"id": "1"}, "remote remove node not authorized"),
-            ("POST", "/leader?wait", None, "remote stepdown not authorized")]:
+            ("DELETE", "/remove", {"id": "1"}, '{"error":"remote remove node not authorized"}'),
+            ("POST", "/demote", {"id": "1"}, '{"error":"remote demote not authorized"}'),
+            ("POST", "/leader?wait", None, '{"error":"remote stepdown not authorized"}')]:
         reply = second.client.send(method, path, body, bob)
         assert (reply.status, reply.text.strip()) == (401, text)
     assert second.client.send("GET", "/db/query?q=SELECT%201", None, bob).status == 200

@@ -3,8 +3,6 @@
 import pytest
 
 import writers
-from change_receiver import Receiver
-from conftest import start_trio
 from members import INSERT
 from node import eventually
 from shell import run as run_shell
@@ -35,7 +33,8 @@ def test_each_member_is_demoted_and_promoted_under_writes_and_restarts(trio):
             node.kill()
             node.start()
             eventually(lambda: all(len(voters(each)) == count for each in trio))
-            assert ("stays a non-voter" in node.log()) == (action == "demote")
+            if action == "demote":
+                node.await_log("this node is a non-voter: -raft-non-voter counts only")
             eventually(lambda: len(ledger.acknowledged) > acknowledged + 20)
         for each in load:
             each.stop()
@@ -68,15 +67,3 @@ def test_wrong_requests_are_refused(node, action):
     assert node.client.send("POST", f"/{action}", {"id": "a", "b": 1}).status == 400
     output = run_shell("-H", node.host, "-p", node.port, text=f".{action}\n.{action} ghost\n")
     assert f"ID of the node to {action}" in str(output) and "node not found in cluster" in str(output)
-
-
-def test_demoted_member_forgets_delivered_changes_and_promotion_warns(make_member):
-    receiver = Receiver()
-    first, second, third = start_trio(make_member, "-cdc-config", receiver.url)
-    assert change(first, "demote", "3").status == 200
-    first.client.must([INSERT, 1])
-    receiver.wait_for(1)
-    index = first.client.status("store.db_applied_index")
-    eventually(lambda: third.client.status("cdc.highwater_mark") >= index)
-    assert "-cdc-config" in change(second, "promote", "3").headers["X-Rqlite-Warning"]
-    receiver.close()

@@ -13,6 +13,7 @@ HTTP = """auth_fail auth_ok backups boot execute_stmts_rx executions leader_not_
 num_readyz num_status queries query_stmts_rx queued_executions queued_executions_failed
 queued_executions_leadership_lost queued_executions_no_leader queued_executions_not_leader
 queued_executions_num_stmts_rx queued_executions_num_stmts_tx queued_executions_ok
+queued_executions_retry_limited
 queued_executions_unknown_error queued_executions_wait queued_executions_wait_timeout
 request_stmts_rx requests sql_analyze tls_cert_fetched ui user_reaps user_snapshots""".split()
 # All that there is, whether this server does it or not.
@@ -59,7 +60,8 @@ NAMES = {
     nodes_reaped_failed nodes_reaped_ok num_auto_optimizes num_auto_optimizes_failed
     num_auto_restores num_auto_restores_failed num_auto_restores_skipped num_auto_vacuums
     num_auto_vacuums_failed num_backups num_boots num_compressed_commands
-    num_db_stats_errors num_ignored_joins num_joins num_loads num_provider_checks
+    num_db_stats_errors num_demotes num_ignored_demotes num_ignored_joins num_ignored_promotes
+    num_joins num_loads num_promotes num_provider_checks
     num_provider_provides num_provider_provides_fail num_recoveries
     num_removed_before_joins num_restores num_restores_failed num_restores_start
     num_restores_start_skipped num_snapshot_persists num_snapshot_persists_failed

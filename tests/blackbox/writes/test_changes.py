@@ -253,3 +253,13 @@ def test_undo_reports_its_rows_but_not_its_staging_tables(start_node, receiver, 
     assert int(client.send("POST", f"/db/undo/{bad}").json["write"]) > bad + 2
     inserted, _, restored = receiver.wait_for(3)
     assert restored["events"] == inserted["events"]
+
+
+def test_demoted_member_forgets_delivered_changes_and_promotion_warns(make_member, receiver):
+    first, second, third = start_trio(make_member, "-cdc-config", receiver.url)
+    assert first.client.send("POST", "/demote", {"id": "3"}).status == 200
+    first.client.must([INSERT, 1])
+    receiver.wait_for(1)
+    index = receiver.entries()[0]["index"]
+    eventually(lambda: third.client.status("cdc.highwater_mark") >= index)
+    assert "-cdc-config" in second.client.send("POST", "/promote", {"id": "3"}).headers["X-Rqlite-Warning"]
