@@ -39,9 +39,7 @@ def test_each_member_is_demoted_and_promoted_under_writes_and_restarts(trio):
         for each in load:
             each.stop()
     ledger.check(trio.leader().client)
-    assert trio.leader().client.send("POST", "/scrub?wait").json["result"] == "ok"
-    counts = [node.client.send("GET", "/debug/vars").json["store"] for node in trio]
-    assert sum(each["num_promotes"] + each["num_ignored_promotes"] for each in counts) > 0
+    assert trio.leader().client.send("POST", "/scrub?wait").json["differing"] == {}
 
 
 def test_change_that_would_end_the_quorum_is_refused(trio):
@@ -52,7 +50,10 @@ def test_change_that_would_end_the_quorum_is_refused(trio):
     assert change(second, "demote", "3").status == 200
     reply = change(second, "promote", "3", "?timeout=1s")
     assert (reply.status, reply.json) == (500, {"error": "node 3 has not caught up with the leader"})
-    assert change(second, "demote", "2").status == 200
+    for _ in range(2):
+        assert change(second, "demote", "2").status == 200
+    counts = first.client.send("GET", "/debug/vars").json["store"]
+    assert (counts["num_demotes"], counts["num_ignored_demotes"], counts["num_promotes"]) == (2, 1, 0)
     reply = change(second, "demote", "1")
     assert (reply.status, reply.json) == (500, {"error": "need at least one voter in configuration"})
     second.kill()
