@@ -103,8 +103,14 @@ void SimCluster::create_tables() {
     if (SimNode* node = leader_of(nodes_)) {
       propose(*node, {{.sql = SimClients::schema(world_.has_transactions)}},
               replica::on_outcome([this](const Result<replica::Applied>& made) {
-                if (made.ok() && world_.tables_index == 0)
+                if (!made.ok() || world_.tables_index != 0) return;
+                // A leader that is short of disk space may refuse it.
+                const command::RequestResult& result = made->results.front();
+                if (result.error.empty() &&
+                    std::ranges::all_of(result.statements,
+                                        [](const auto& each) { return each.error.empty(); })) {
                   world_.tables_index = made->index.value();
+                }
               }));
     }
     advance(500);
