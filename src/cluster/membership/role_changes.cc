@@ -55,6 +55,7 @@ std::optional<Status> RoleChanges::attempt(Waiting& change) {
     return Status(Code::kNotLeader, "not leader");
   }
   member.wants_vote = change.votes;
+  member.is_demoted = votes && !change.votes;
   RETURN_IF_ERROR(changer_.change(
       change.votes ? raft::ChangeKind::kAddVoter : raft::ChangeKind::kAddLearner, {*id, member}));
   (change.votes ? counters_.promotes : counters_.demotes)++;

@@ -45,12 +45,12 @@ void add_routes(peer::Routes& routes, Service* service) {
   routes.add("POST", kDeliveredPath, std::bind_front(note_delivered, service));
 }
 
-std::vector<net::Call> ChangesOfMembers::calls(const replica::Membership& members,
-                                               const std::string& method,
+std::vector<net::Call> ChangesOfMembers::calls(const std::string& method,
                                                const std::string& target) {
   std::vector<net::Call> calls;
+  const replica::Membership members = membership_();
   for (const auto& [id, entry] : members.entries()) {
-    if (id == self_) continue;  // a non-voter captures changes, too, if it was demoted
+    if (id == self_ || !(entry.votes || entry.member.is_demoted)) continue;
     calls.push_back({.address = entry.member.raft_address,
                      .method = method,
                      .target = target,
@@ -64,7 +64,7 @@ void ChangesOfMembers::announce(const Progress& progress) {
   const std::string target = std::string(kDeliveredPath) +
                              "?index=" + progress.delivered.to_string() +
                              "&settled=" + progress.settled.to_string();
-  for (net::Call& call : calls(membership_(), "POST", target)) {
+  for (net::Call& call : calls("POST", target)) {
     // The next announcement replaces one that is lost.
     (void)client_.fetch(std::move(call), 0, [](const net::CallResult&) {});
   }
@@ -74,20 +74,17 @@ OtherMembers::Answers ChangesOfMembers::ask(const Position& sent) {
   const std::string target = std::string(kChangesPath) + "?after=" + sent.index.to_string() +
                              "&part=" + sent.part.to_string() +
                              "&rows=" + std::to_string(sent.rows);
-  const replica::Membership members = membership_();
-  const std::vector<net::Call> asked = calls(members, "GET", target);
-  auto call = asked.begin();
   Answers answers;
-  for (const net::CallResult& result : peer::fetch_all(
-           client_, asked, kMissedBytesMax, kMemberTimeout, [this] { return stopping_.load(); })) {
-    const bool votes = members.find(*members.find_address(call++->address))->votes;
+  for (const net::CallResult& result :
+       peer::fetch_all(client_, calls("GET", target), kMissedBytesMax, kMemberTimeout,
+                       [this] { return stopping_.load(); })) {
     std::optional<MissedChanges> missed;
     if (result.response.ok() && result.response->status == 200) {
       missed = decode_missed_changes(result.response->body);
     }
     if (missed) {
       answers.changes.push_back(std::move(*missed));
-    } else if (votes) {
+    } else {
       answers.all = false;
     }
   }

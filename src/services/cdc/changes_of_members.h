@@ -26,7 +26,7 @@ inline constexpr std::string_view kChangesPath = "/peer/2/changes";
 // Answers these two. `service` is null on a node that captures nothing.
 void add_routes(peer::Routes& routes, Service* service);
 
-// Talks to the other members about captured changes.
+// Talks to the other voters, and to demoted ones, about captured changes.
 class ChangesOfMembers final : public OtherMembers {
  public:
   // `membership` returns the current members, `make_headers` the headers of every request to one.
@@ -46,8 +46,7 @@ class ChangesOfMembers final : public OtherMembers {
 
  private:
   // One request for each of the other voters.
-  std::vector<net::Call> calls(const replica::Membership& members, const std::string& method,
-                               const std::string& target);
+  std::vector<net::Call> calls(const std::string& method, const std::string& target);
 
   const raft::RaftId self_;
   net::Client& client_;

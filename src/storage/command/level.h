@@ -117,7 +117,8 @@ inline constexpr std::uint32_t kSeventhLevel = 7;
 // A first attempt (Header::first_steps) pays for the bytes that it skips in a large row, and ends
 // within an instruction that deletes many rows.
 constexpr bool has_strict_first_attempts(std::uint32_t level) { return level >= kSeventhLevel; }
-// A voter may become a non-voter. It steps down if it has become the leader meanwhile.
+// A voter may become a non-voter (Member::is_demoted). It steps down if it has become the leader
+// meanwhile.
 constexpr bool can_demote(std::uint32_t level) { return level >= kSeventhLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that

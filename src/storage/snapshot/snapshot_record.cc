@@ -58,6 +58,7 @@ enum MemberField : protozero::pbf_tag_type {
   kNodeId = 2,
   kRaftAddress = 3,
   kReadsOnly = 4,
+  kDemoted = 5,
 };
 
 enum StreamField : protozero::pbf_tag_type {
@@ -153,6 +154,9 @@ std::pair<raft::RaftId, Member> read_member(protozero::pbf_reader reader) {
       case varint(kReadsOnly):
         member.wants_vote = reader.get_uint64() == 0;
         break;
+      case varint(kDemoted):
+        member.is_demoted = reader.get_uint64() != 0;
+        break;
       default:
         throw protozero::exception();
     }
@@ -231,6 +235,7 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
     nested.add_string(kNodeId, member.node_id);
     nested.add_string(kRaftAddress, member.raft_address);
     if (!member.wants_vote) nested.add_bool(kReadsOnly, true);
+    if (member.is_demoted) nested.add_bool(kDemoted, true);
   }
   for (const FormerMember& each : record.state.former) {
     protozero::pbf_writer nested(writer, kFormer);

@@ -21,7 +21,8 @@ namespace rqlite::snapshot {
 struct Member {
   std::string node_id;
   std::string raft_address;
-  bool wants_vote = true;  // false: it stays a learner, a read-only copy
+  bool wants_vote = true;   // false: it stays a learner, a read-only copy
+  bool is_demoted = false;  // it was a voter, so it may have captured changes. From level 7 on
 
   friend bool operator==(const Member&, const Member&) = default;
 };

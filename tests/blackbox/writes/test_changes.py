@@ -263,3 +263,22 @@ def test_demoted_member_forgets_delivered_changes_and_promotion_warns(make_membe
     index = receiver.entries()[0]["index"]
     eventually(lambda: third.client.status("cdc.highwater_mark") >= index)
     assert "-cdc-config" in second.client.send("POST", "/promote", {"id": "3"}).headers["X-Rqlite-Warning"]
+
+
+def test_leader_waits_for_changes_that_only_a_demoted_member_has(make_member, receiver):
+    flags = ("-cdc-config", receiver.url)
+    first = make_member(*flags)
+    first.start()
+    second = make_member("-raft-non-voter", first=first)
+    second.start()
+    for action, name in (("promote", "2"), ("demote", "1")):
+        assert first.client.send("POST", f"/{action}", {"id": name}).status == 200
+    second.client.must(TABLE, [INSERT, 1])
+    make_member.all.wait_until_equal()
+    second.stop()
+    first.stop()
+    second.flags = ("-node-id", "2", *flags)
+    second.start()
+    eventually(lambda: second.client.status("cdc.awaits_voter"))
+    first.start()
+    receiver.wait_for(1)

@@ -21,6 +21,7 @@ struct MembershipField {
     kNodeId = 2,
     kRaftAddress = 3,
     kReadsOnly = 4,
+    kDemoted = 5,
   };
 };
 
@@ -85,6 +86,7 @@ Bytes encode_membership_change(const MembershipChange& change) {
   writer.add_string(MembershipField::kNodeId, change.member.node_id);
   writer.add_string(MembershipField::kRaftAddress, change.member.raft_address);
   if (!change.member.wants_vote) writer.add_bool(MembershipField::kReadsOnly, true);
+  if (change.member.is_demoted) writer.add_bool(MembershipField::kDemoted, true);
   return bytes;
 }
 
@@ -103,6 +105,9 @@ std::optional<MembershipChange> decode_membership_change(BytesView bytes) {
         return true;
       case varint(MembershipField::kReadsOnly):
         change.member.wants_vote = reader.get_uint64() == 0;
+        return true;
+      case varint(MembershipField::kDemoted):
+        change.member.is_demoted = reader.get_uint64() != 0;
         return true;
       default:
         return false;
