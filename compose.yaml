@@ -1,4 +1,4 @@
-# Three nodes, built from source, on localhost:4001, 4003 and 4005: docker compose up
+# Three nodes, built from source, on localhost:4001, 4003 and 4005: docker compose up --build
 x-node: &node
   build: .
   command: [-bootstrap-expect, "3", -join, "node1:4002,node2:4002,node3:4002"]

@@ -13,7 +13,8 @@ if(CCACHE AND NOT RQLITE_PROFILE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+# Only the database of dpkg tells below when a library has been upgraded.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR NOT EXISTS /var/lib/dpkg/status)
   set(RQLITE_PRECOMPILE OFF)
 endif()
 if(RQLITE_PRECOMPILE)

@@ -31,7 +31,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - run: docker compose up --detach
+      - run: docker compose up --build --detach
       - run: |
           curl -fsS --retry 30 --retry-delay 2 --retry-all-errors localhost:4001/readyz
           curl -fsS 'localhost:4001/db/execute?queue&wait' -d "$WRITE"

@@ -1,5 +1,7 @@
 #include "rqlited/node.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>

@@ -96,3 +96,9 @@ def test_headers_begin_with_pragma_once():
         if name.endswith(".h"):
             code = [line for _, line in lines(name) if line.strip() and not line.startswith("//")]
             assert code[0] == "#pragma once", name
+
+
+def test_sources_include_the_header_that_has_fmt_join_from_version_11_on():
+    has_header = {name for name, _, _, header in includes() if header == "fmt/ranges.h"}
+    uses = {name for name in SOURCES for _, line in lines(name) if "fmt::join" in line}
+    assert uses <= has_header

@@ -10,11 +10,11 @@ from tree import ROOT
 # Some of what Ubuntu 24.04 offers.
 OFFERS = {"libboost1.74-dev": "1.74.0+ds1-23.1ubuntu3", "libboost1.83-dev": "1.83.0-2.1ubuntu3",
           "clang-18": "1:18.1.3-1ubuntu1", "clang-19": "1:19.1.1-1ubuntu1", "clang-20": "1:20.1.2-0ubuntu1",
-          "cargo": "1.75.0+dfsg0ubuntu1-0ubuntu7", "cargo-1.85": "1.85.1+dfsg0ubuntu2", "g++": "4:13.2.0-7ubuntu1",
-          "ccache": "(none)"}
+          "cargo": "1.75.0+dfsg0ubuntu1-0ubuntu7", "cargo-1.85": "1.85.1+dfsg0ubuntu2",
+          "g++": "4:13.2.0-7ubuntu1", "ccache": "(none)"}
 FAKE_CARGO = '[ "$1" != --version ] || echo cargo 99.0.0'
 APT_CACHE = '[ "$1" = pkgnames ] && exec cut -d " " -f 1 offers\nshift\nfor name; do\n' \
-            'awk -v n="$name" \'$1 == n { print n ":\\n  Installed: (none)\\n  Candidate: " $2 }\' offers\ndone'
+            'awk -v n="$name" \'$1 == n { print n ":\\n  Candidate: " $2 }\' offers\ndone'
 
 
 def write_tools(folder, tools):
@@ -30,8 +30,8 @@ def run_setup(path, profile="unit", **variables):
 
 def setup_with(folder, apt_get, profile="unit"):
     (folder / "offers").write_text("".join(f"{name} {version}\n" for name, version in OFFERS.items()))
-    write_tools(folder, {"apt-get": apt_get, "apt-cache": APT_CACHE, "dpkg-query": "exit 1", "sudo": 'exec "$@"',
-                         "sleep": "", "cargo": FAKE_CARGO})
+    write_tools(folder, {"apt-get": apt_get, "apt-cache": APT_CACHE, "dpkg-query": "exit 1",
+                         "sudo": 'exec "$@"', "sleep": "", "cargo": FAKE_CARGO})
     return run_setup(f"{folder}:{os.environ['PATH']}", profile)
 
 

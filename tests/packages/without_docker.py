@@ -1,4 +1,4 @@
-"""Runs the Dockerfile and compose.yaml without Docker, for scripts/fresh-system, which provides the namespaces.
+"""Runs the Dockerfile and compose.yaml without Docker, in the namespaces of scripts/fresh-system.
 
 Arguments: the build context, a bare Debian, its version, and the variables of the environment.
 A stage or a container is a copy of a folder, and a container also has its own host name and network.
@@ -67,7 +67,8 @@ def start(name, service, address, image, settings, hosts):
         run("ip", "-n", name, *command.split())
     variables = [f"{key}={value}" for key, value in service["environment"].items()]
     return subprocess.Popen([
-        "ip", "netns", "exec", name, "unshare", "--uts", "sh", "-c", f'hostname {service["hostname"]} && exec "$@"', "sh",
+        "ip", "netns", "exec", name, "unshare", "--uts",
+        "sh", "-c", f'hostname {service["hostname"]} && exec "$@"', "sh",
         "chroot", f"--userspec={settings['USER']}", root, "env", "-i", VARIABLES[1], *variables,
         *json.loads(settings["ENTRYPOINT"]), *service["command"]])
 
@@ -82,18 +83,21 @@ def compose(image, settings):
     addresses = {name: f"10.0.0.{number}" for number, name in enumerate(services, 2)}
     hosts = "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in addresses.items())
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
-    for command in ("link add bridge0 type bridge", "address add 10.0.0.1/24 dev bridge0", "link set bridge0 up"):
+    for command in ("link add bridge0 up type bridge", "address add 10.0.0.1/24 dev bridge0"):
         run("ip", *command.split())
-    nodes = {name: start(name, service, addresses[name], image, settings, hosts) for name, service in services.items()}
+    nodes = {name: start(name, service, addresses[name], image, settings, hosts)
+             for name, service in services.items()}
     for address in addresses.values():
         ask(address, "/readyz")
     leader = json.loads(ask(address, "/leader"))["id"]
-    assert "error" not in ask(addresses[leader], "/db/execute?queue&wait", "-d", '["CREATE TABLE t AS SELECT 42"]')
+    answer = ask(addresses[leader], "/db/execute?queue&wait", "-d", '["CREATE TABLE t AS SELECT 42"]')
+    assert "error" not in answer
     nodes.pop(leader).kill()
     began = time.monotonic()
     for name in nodes:
-        assert '"values":[[42]]' in ask(addresses[name], "/db/query?level=linearizable", "-d", '["SELECT * FROM t"]')
-    print(f"== the write survived the loss of {leader}, and was read after {time.monotonic() - began:.1f} s")
+        answer = ask(addresses[name], "/db/query?level=linearizable", "-d", '["SELECT * FROM t"]')
+        assert '"values":[[42]]' in answer
+    print(f"== the write was read without {leader}, after {time.monotonic() - began:.1f} s")
 
 
 if __name__ == "__main__":
@@ -101,4 +105,5 @@ if __name__ == "__main__":
         compose(*json.loads(os.environ["IMAGE"]))
     else:
         # The build needs this machine's network, and the containers must not touch it.
-        run("unshare", "--net", sys.executable, *sys.argv, env=os.environ | {"IMAGE": json.dumps(build(), default=str)})
+        image = json.dumps(build(), default=str)
+        run("unshare", "--net", sys.executable, *sys.argv, env=os.environ | {"IMAGE": image})

@@ -1,6 +1,7 @@
 // The commands .history, .at and .undo.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
