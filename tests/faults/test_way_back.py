@@ -92,7 +92,8 @@ class Operator:
         writers = [Writers(node, self.ledger, f"{name} {node.home.name}", *ROUTES) for node in self.nodes]
         for node, number in itertools.product(self.nodes, range(len(ROUTES))):
             writer = f"{name} {node.home.name}/{number}/"
-            eventually(lambda: any(key.startswith(writer) for key in self.ledger.acknowledged.copy()), 60, 0.1)
+            eventually(lambda: any(key.startswith(writer) for key in self.ledger.acknowledged.copy()),
+                       60, 0.1)
         time.sleep(1)  # the job runs
         if self.is_diskless:
             for each in writers:

@@ -109,8 +109,8 @@ std::shared_ptr<net::Reply> Activity::watch(const net::Request& request, std::st
                                             std::shared_ptr<net::Reply> reply) const {
   const Nanos threshold = slow_log_.threshold();
   if (threshold <= Nanos::zero()) return reply;
-  // Health checks would fill a log of all statements.
-  if (threshold == Nanos(1) && request.path.starts_with("/readyz")) return reply;
+  // Health checks and scrapes would fill a log of all statements.
+  if (threshold == Nanos(1) && statements_of(request).empty()) return reply;
   const auto watched =
       std::make_shared<Watched>(clock_, threshold, request, user, std::move(reply));
   return {watched, watched->reply()};

@@ -7,6 +7,7 @@
 #include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/json_document.h"
+#include "tools/shell/script_client.h"
 #include "tools/shell/session.h"
 #include "tools/shell/words.h"
 
@@ -48,6 +49,14 @@ std::string condition(const std::string& column, const std::string& argument) {
 
 const curl::Headers kJsonBody{{"Content-Type", "application/json"}};
 
+// The text that 0.6.0 sent, if the body has that, too.
+std::string error_in(const Bytes& body) {
+  const Result<JsonDocument> json = JsonDocument::parse(body);
+  if (!json.ok()) return std::string(trimmed(body));
+  const std::string earlier = text_of((*json)["message"]);
+  return earlier.empty() ? text_of((*json)["error"]) : earlier;
+}
+
 // `action` is also the route.
 Status change_member(Session& session, const std::string& method, const std::string& action,
                      const std::string& id) {
@@ -56,8 +65,7 @@ Status change_member(Session& session, const std::string& method, const std::str
       {.method = method, .url = action, .headers = kJsonBody, .body = json_with_id(id)});
   if (!response.ok()) return response.error();
   if (response->status != 200) {
-    const Result<JsonDocument> json = JsonDocument::parse(response->body);
-    const std::string why = json.ok() ? text_of((*json)["error"]) : response->body;
+    const std::string why = error_in(response->body);
     const std::string error = "server responded with: " + status_text(response->status);
     if (action != "remove" && !why.empty()) return {Code::kFailed, error + ": " + why};
     session.console().explain(why);
@@ -172,7 +180,10 @@ Status change_leader(Session& session, const std::string& argument) {
     request.headers = kJsonBody;
     request.body = json_with_id(argument);
   }
-  return session.request(std::move(request)).status();
+  Result<curl::Response> response = session.request_any(std::move(request));
+  if (!response.ok() || response->status == 200) return response.status();
+  response->body = error_in(response->body);
+  return refusal(*response);
 }
 
 }  // namespace rqlite::shell

@@ -112,7 +112,7 @@ def test_no_leader_is_shown_without_majority(trio):
 
     def shows_none():
         reply = follower.client.send("GET", "/leader")
-        return (reply.status, reply.text, follower.leader_address()) == (503, "leader not found\n", "")
+        return reply.status == 503 and "leader not found" in reply.text and not follower.leader_address()
 
     eventually(shows_none)
 

@@ -297,7 +297,7 @@ def test_unanswered_write_reports_unknown_outcome(trio):
                             reply.json["error"])
         reply = follower.client.send("DELETE", "/remove?timeout=300ms", {"id": "nobody"})
         assert reply.status == 500
-        assert re.fullmatch("the outcome is unknown: read tcp .*: i/o timeout\n", reply.text)
+        assert re.fullmatch("the outcome is unknown: read tcp .*: i/o timeout", reply.json["error"])
     finally:
         leader.signal(signal.SIGCONT)
     assert leader.client.value("SELECT count(*) FROM t WHERE length(v) > 5") == 0
@@ -349,17 +349,15 @@ def test_request_without_retries_fails_at_once_without_leader(trio, home):
                                ("POST", "/leader", None),
                                ("POST", "/leader?wait", None)):
         reply = follower.client.send(method, path, body)
-        assert (reply.status, reply.text) == (503, "leader not found\n"), path
+        error = reply.text if path == "/db/load" else reply.json["error"] + "\n"
+        assert (reply.status, error) == (503, "leader not found\n"), path
         asked += 1
-    for method, path, body in (("DELETE", "/remove?redirect", {"id": leader.flags[1]}),
-                               ("POST", "/db/load?redirect", content),
+    for method, path, body in (("POST", "/db/load?redirect", content),
                                ("POST", "/db/load?redirect", "INSERT INTO t(v) VALUES(1)"),
                                ("POST", "/db/execute?redirect", [[INSERT, 1]]),
                                ("POST", "/db/query?redirect", ["SELECT 1"]),
                                ("POST", "/db/request?redirect", [[INSERT, 1]]),
-                               ("GET", "/db/backup?redirect", None),
-                               ("POST", "/leader?redirect", None),
-                               ("POST", "/leader?wait&redirect", None)):
+                               ("GET", "/db/backup?redirect", None)):
         reply = follower.client.send(method, path, body)
         assert (reply.status, reply.text) == (500, "leader not found\n"), path
         asked += 1

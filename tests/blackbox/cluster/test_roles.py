@@ -23,7 +23,8 @@ def test_each_member_is_demoted_and_promoted_under_writes_and_restarts(trio):
         name, other = str(number + 1), trio[number - 1]
         if trio.leader() is not node:
             assert other.client.send("POST", "/leader?wait", {"id": name}).status == 200
-        load = [writers.Writers(each, ledger, f"{name}/{each.port}", writers.plain, writers.queued) for each in trio]
+        load = [writers.Writers(each, ledger, f"{name}/{each.port}", writers.plain, writers.queued)
+                for each in trio]
         for action, count in (("demote", 2), ("promote", 3)):
             acknowledged = len(ledger.acknowledged)
             for _ in range(2):
@@ -68,3 +69,15 @@ def test_wrong_requests_are_refused(node, action):
     assert node.client.send("POST", f"/{action}", {"id": "a", "b": 1}).status == 400
     output = run_shell("-H", node.host, "-p", node.port, text=f".{action}\n.{action} ghost\n")
     assert f"ID of the node to {action}" in str(output) and "node not found in cluster" in str(output)
+
+
+@pytest.mark.fast_elections
+def test_commands_without_a_leader_fail_in_json(trio):
+    for node in trio[:2]:
+        node.kill()
+    eventually(lambda: not trio[2].leader_address())
+    for path in ("/promote", "/demote", "/leader", "/remove"):
+        method = "DELETE" if path == "/remove" else "POST"
+        for query in ("?timeout=100ms", "?redirect"):
+            reply = trio[2].client.send(method, path + query, {"id": "1"})
+            assert (reply.status, reply.json["error"]) == (503, "leader not found")

@@ -298,7 +298,8 @@ def test_invalid_body_returns_client_error(open_node):
                 assert (reply.status, reply.text) == (503, "EOF\n")  # as clients know it
                 continue
             told = reply.status == 200 and '"error":' in reply.text
-            refused = 400 <= reply.status < 500 and (reply.body or route.path in ("/remove", "/promote", "/demote"))
+            is_bare = route.path in ("/remove", "/promote", "/demote")
+            refused = 400 <= reply.status < 500 and (reply.body or is_bare)
             if not told and not refused and (route.path, body) not in SENSE:
                 taken.append((route.path, body[:20], reply.status, reply.text[:80]))
     assert not taken

@@ -127,7 +127,7 @@ ProxyOptions step_down_proxy_options(LocalNode& node, const net::Request&) {
     node.counters().add(Counter::kLeaderNotFound);
     return json_failure(503, "leader not found", "stepdown: " + why.text());
   };
-  return {.on_failure = on_failure, .redirect_type = net::kJsonType};
+  return {.on_failure = on_failure, .redirect_type = net::kJsonType, .redirect_can_fail = true};
 }
 
 // Earlier releases ignored the body of any other type, so its mistakes only cause a warning.
@@ -189,7 +189,8 @@ bool refuses_node_id(LocalNode&, net::Request& request, net::Reply& reply) {
 }
 
 ProxyOptions member_proxy_options(LocalNode& node, const net::Request&) {
-  return {std::bind_front(failed_member_command, std::ref(node))};
+  return {.on_failure = std::bind_front(failed_member_command, std::ref(node)),
+          .redirect_can_fail = true};
 }
 
 net::Response not_open_in_json() { return as_retry_later(json_failure(503, "store not open")); }

@@ -36,6 +36,7 @@ struct ProxyOptions {
   bool ends_with_client = false;                    // the leader notices if the client disconnects
   // It has no default timeout, and gets a new connection, which cannot be stale.
   bool is_long = false;
+  bool redirect_can_fail = false;  // a redirect without a leader goes to `on_failure`
 };
 
 // The work of a route that may need the leader. It does not decide where it runs: router.h does,

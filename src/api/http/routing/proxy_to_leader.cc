@@ -20,21 +20,22 @@ constexpr std::int64_t kAttemptsMax = 100;
 // With less time than this, a forwarded write would only get an unknown outcome.
 constexpr Nanos kLastAttempt = std::chrono::milliseconds(250);
 
-net::Response no_leader_to_redirect_to(Counters& counters) {
-  counters.add(Counter::kLeaderNotFound);
-  return net::Response::text(500, "leader not found");
-}
-
 // Asks the leader for its address for clients, and redirects the client there.
-void redirect(PendingRequest& pending, std::string_view type) {
+void redirect(PendingRequest& pending, const ProxyOptions& options) {
   LocalNode& node = pending.node();
+  const auto no_leader = [fail = options.redirect_can_fail ? options.on_failure : nullptr,
+                          &counters = node.counters()] {
+    if (fail) return fail({Code::kNoLeader, "leader not found"});
+    counters.add(Counter::kLeaderNotFound);
+    return net::Response::text(500, "leader not found");
+  };
   const std::optional<replica::Leader> leader = node.member().leader();
-  if (!leader) return pending.reply()->send(no_leader_to_redirect_to(node.counters()));
+  if (!leader) return pending.reply()->send(no_leader());
   node.cluster()->ask_meta(
       leader->member.raft_address, timeout_of(pending.request().parameters),
-      [target = forwarding::target_of(pending.request()), reply = pending.reply(), type,
-       &counters = node.counters()](const Result<peer::NodeMeta>& meta) {
-        if (!meta.ok()) return reply->send(no_leader_to_redirect_to(counters));
+      [target = forwarding::target_of(pending.request()), reply = pending.reply(), no_leader,
+       type = options.redirect_type](const Result<peer::NodeMeta>& meta) {
+        if (!meta.ok()) return reply->send(no_leader());
         net::Response response = net::Response::bare(301, type);
         response.headers.emplace_back("Location", meta->api_url + target);
         reply->send(std::move(response));
@@ -64,7 +65,7 @@ void proxy_to_leader(const SharedOperation& operation, PendingRequest& pending,
   LocalNode& node = pending.node();
   net::Request& request = pending.request();
   ProxyOptions options = operation->proxy_options(node, request);
-  if (wants_redirect(node, request)) return redirect(pending, options.redirect_type);
+  if (wants_redirect(node, request)) return redirect(pending, options);
   const auto attempts =
       std::clamp<std::int64_t>(request.parameters.number("retries", 0), 1, kAttemptsMax);
   const forwarding::RetryPolicy::Terms terms{
