@@ -293,7 +293,11 @@ void run_random_transactions(HostedMachine& node, std::uint64_t seed, bool overl
     // With an entry in between, the reads run again.
     if (random.chance(0.7)) node.write({" "});
     const Reply reply = node.commit(name);
-    ASSERT_TRUE(overlap || reply.state != State::kConflict) << reply.why << "\n" << ran;
+    // SQLite refuses this setting in a transaction that has a temporary object. A branch ignores
+    // it, so only the commit finds that out.
+    const bool is_refused_late = reply.why.find("PRAGMA temp_store=") != std::string::npos;
+    ASSERT_TRUE(overlap || is_refused_late || reply.state != State::kConflict) << reply.why << "\n"
+                                                                               << ran;
     node.call({.name = name, .end = Call::End::kRollBack});
     node.apply(request_of(
         {statements.statement()},
