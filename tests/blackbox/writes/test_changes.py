@@ -9,7 +9,7 @@ import pytest
 from change_receiver import Receiver, config
 from conftest import start_trio
 from members import INSERT, TABLE
-from node import eventually
+from node import eventually, free_ports
 
 
 @pytest.fixture
@@ -265,7 +265,8 @@ def test_demoted_member_forgets_delivered_changes_and_promotion_warns(make_membe
     assert "-cdc-config" in second.client.send("POST", "/promote", {"id": "3"}).headers["X-Rqlite-Warning"]
 
 
-def test_leader_waits_for_changes_that_only_a_demoted_member_has(make_member, receiver):
+@pytest.mark.parametrize("recovers", [False, True])
+def test_leader_waits_for_changes_that_only_a_demoted_member_has(make_member, receiver, recovers):
     flags = ("-cdc-config", receiver.url)
     first = make_member(*flags)
     first.start()
@@ -278,6 +279,12 @@ def test_leader_waits_for_changes_that_only_a_demoted_member_has(make_member, re
     second.stop()
     first.stop()
     second.flags = ("-node-id", "2", *flags)
+    if recovers:
+        second.settle_at(second.host, *free_ports(2))
+        peers = [{"id": "1", "address": first.raft_address, "non_voter": True},
+                 {"id": "2", "address": second.raft_address}]
+        for node in (first, second):
+            (node.data / "raft/peers.json").write_text(json.dumps(peers))
     second.start()
     eventually(lambda: second.client.status("cdc.awaits_voter"))
     first.start()

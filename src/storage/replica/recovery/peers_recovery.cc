@@ -9,6 +9,7 @@
 
 #include "common/base/advice.h"
 #include "common/base/log.h"
+#include "storage/command/level.h"
 #include "storage/raft/members.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/members/membership.h"
@@ -48,7 +49,10 @@ Result<snapshot::Snapshotter::Applied> PeersRecovery::with_peers(
           peer.node_id, peer.raft_address);
       continue;
     }
-    members.emplace(*id, snapshot::Member{peer.node_id, peer.raft_address, peer.votes});
+    const Membership::Entry* was = known.find(*id);
+    const bool is_demoted = !peer.votes && command::can_demote(state.state.level) &&
+                            was != nullptr && (was->votes || was->member.is_demoted);
+    members.emplace(*id, snapshot::Member{peer.node_id, peer.raft_address, peer.votes, is_demoted});
     (peer.votes ? parts.voters : parts.learners).push_back(*id);
   }
   if (parts.voters.empty()) {
