@@ -99,7 +99,10 @@ class SimApi::Batch final : public replica::WriteCallback {
     queue_->applied(index, std::move(results));
   }
   void failed(const Status& why) override {
-    if (why.text() != "a batch before it is missing") return queue_->failed(why);
+    // The replay of an earlier start repeats a batch for as long as this node's position is stale.
+    if (why.text() != "a batch before it is missing" || first_ < api_.epoch_) {
+      return queue_->failed(why);
+    }
     api_.world_.figures.early_batches++;
     const Code before = api_.queue().last_failure();
     queue_->failed(why);
@@ -119,6 +122,7 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
     : node_(node),
       world_(world),
       level_(node.database().view().level()),
+      epoch_(numbers.first()),
       origins_(node.id(), numbers.first()),
       proxy_(static_cast<forwarding::LeaderProxy::Dependencies&>(*this), *this, origins_, counters_,
              world.clock, {.retry = {1s, 50ms}, .at_once = 1 + world.random.below(4)}),

@@ -74,6 +74,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   SimNode& node_;
   SimWorld& world_;
   const std::uint32_t level_;  // at the start
+  const std::uint64_t epoch_;  // of the queue in this life
   dedup::OriginNumbers origins_;
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;
