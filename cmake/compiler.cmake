@@ -1,5 +1,5 @@
 # Chooses the compilers, unless a preset, a toolchain file or the variables CC and CXX do. Include it before
-# project(). Clang comes first, because it builds this project about twice as fast.
+# project(). Clang comes first, because only its build uses precompiled headers.
 set(CLANG_VERSION_MIN 19)
 set(GCC_VERSION_MIN 12)
 
