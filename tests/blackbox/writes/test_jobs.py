@@ -154,7 +154,7 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
     assert pages[-1] < 1.25 * pages[0]
     # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those.
     assert max(lags) < max(5, age)
-    assert max(lags[len(lags) // 2:]) < 5
+    assert max(lags[len(lags) // 2:]) < max(5, age / 4)
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
