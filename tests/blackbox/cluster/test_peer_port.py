@@ -215,8 +215,8 @@ def test_forwarded_request_needs_valid_login(make_member, home):
                 ("POST", "/db/request", write, b"remote Request not authorized\n"),
                 ("GET", "/db/backup", None, b"remote backup not authorized\n"),
                 ("POST", "/db/load", b"DELETE FROM t", b"remote load not authorized\n"),
-                ("DELETE", "/remove", b'{"id":"1"}', b"remote remove node not authorized\n"),
-                ("POST", "/leader", b"", b"remote stepdown not authorized\n")]:
+                ("DELETE", "/remove", b'{"id":"1"}', b'{"error":"remote remove node not authorized"}'),
+                ("POST", "/leader", b"", b'{"error":"remote stepdown not authorized"}')]:
             assert ask(node, method, "/peer/2/forward" + path, body, known | login) == (401, text)
     status, text = ask(node, "GET", "/peer/2/forward/db/query?q=SELECT%20count(*)%20FROM%20t",
                        None, known | basic("bob", "pw"))
