@@ -35,10 +35,6 @@ bool read_id(dom::element value, std::string& to) {
   return true;
 }
 
-bool is_id_in_any_case(std::string_view key) {
-  return key.size() == 2 && (key[0] | 0x20) == 'i' && (key[1] | 0x20) == 'd';
-}
-
 }  // namespace
 
 Result<std::string> read_node_id(Bytes body) {
@@ -76,7 +72,7 @@ Result<std::string> read_successor(Bytes body) {
   }
   std::string id;
   for (const auto& [key, value] : object) {
-    if (is_id_in_any_case(key) && !read_id(value, id)) {
+    if (equal_ignoring_case(key, "id") && !read_id(value, id)) {
       return invalid("invalid JSON: id is not a string");
     }
   }
@@ -161,12 +157,12 @@ void step_down(LocalNode& node, const net::Request& request, std::shared_ptr<net
     return reply->send(failed_member_command(node, {Code::kNoLeader, "leader not found"}));
   }
   if (!id.empty()) {
-    const std::optional<raft::RaftId> heir = members.find_node(id);
-    if (!heir) return reply->send(failed_step_down(404, kNoSuchNode));
-    if (heir == leader) {
+    const std::optional<raft::RaftId> successor = members.find_node(id);
+    if (!successor) return reply->send(failed_step_down(404, kNoSuchNode));
+    if (successor == leader) {
       return reply->send(failed_step_down(500, "cannot step down to the current Leader"));
     }
-    if (!members.find(*heir)->votes) {
+    if (!members.find(*successor)->votes) {
       return reply->send(failed_step_down(500, "cannot step down to a non-voting node"));
     }
   }
