@@ -61,7 +61,7 @@ struct DatabaseFiles {
   [[nodiscard]] std::string backup_origins() const { return directory + "/raft/backup-origins"; }
   // The automatic backup that a copy of this cluster has made, which must not be replaced.
   [[nodiscard]] std::string backup_forks() const { return directory + "/raft/backup-forks"; }
-  // The cluster from which this one was recovered, and the last entry that it has of that one.
+  // The ID of the cluster before a recovery, and the index of the last entry that this node kept.
   [[nodiscard]] std::string recovered_from() const { return directory + "/raft/recovered-from"; }
   // A mark that a later cluster has all writes of this one, through the storage of the backups.
   [[nodiscard]] std::string handed_over() const { return directory + "/raft/handed-over"; }
