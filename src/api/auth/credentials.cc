@@ -104,10 +104,10 @@ Decision Credentials::check(const std::optional<Login>& login, Needs needs) cons
     case Password::kNotKnown:
       break;
   }
-  // Only the name would be gained, which is worth a hash only for a write:
-  // idempotency keys belong to a name, so a retry must have the same one on every node.
-  const bool writes = Permissions{Permission::kExecute}.without(needs.permissions).empty();
-  if (!writes && needs.permissions.without(everybody_).empty()) {
+  // Only the name would be gained, which is worth a hash only for SQL: current_user() returns it,
+  // and idempotency keys belong to it, so it must be the same on every node.
+  const bool runs_sql = needs.permissions.without(kSql) != needs.permissions;
+  if (!runs_sql && needs.permissions.without(everybody_).empty()) {
     return decide(anonymous_, needs);
   }
   return {Verdict::kNeedsHashing};

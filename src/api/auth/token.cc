@@ -143,7 +143,7 @@ TokenOutcome TokenVerifier::verify_cached(std::string_view token) const {
   TokenOutcome outcome = verify_signed(token);
   if (!outcome.claims) return outcome;
   const MutexLock lock(mutex_);
-  if (cache_.size() >= kCachedMax) {
+  if (cache_.size() >= cached_max_) {
     // The neighbor of a digest is a random entry.
     const auto next = cache_.lower_bound(digest);
     cache_.erase(next == cache_.end() ? cache_.begin() : next);

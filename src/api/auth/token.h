@@ -41,15 +41,14 @@ TokenOutcome parse_claims(std::string_view json);
 std::string issue_token(const Claims& claims, const PrivateKey& key);
 
 // Verifies tokens that any of its keys has signed. A verification takes about 100 microseconds for
-// each key, so up to kCachedMax valid signatures are cached. New keys become a new object, with an
-// empty cache.
+// each key, so up to `cached_max` valid signatures are cached, in about 200 bytes each. New keys
+// become a new object, with an empty cache.
 //
 // Threads: any, concurrently.
 class TokenVerifier {
  public:
-  static constexpr std::size_t kCachedMax = 4096;
-
-  explicit TokenVerifier(std::vector<PublicKey> keys) : keys_(std::move(keys)) {}
+  explicit TokenVerifier(std::vector<PublicKey> keys, std::size_t cached_max = 100'000)
+      : keys_(std::move(keys)), cached_max_(cached_max) {}
 
   [[nodiscard]] TokenOutcome verify(std::string_view token, WallTime now) const EXCLUDES(mutex_);
   [[nodiscard]] std::size_t cached() const EXCLUDES(mutex_);
@@ -62,6 +61,7 @@ class TokenVerifier {
   [[nodiscard]] TokenOutcome verify_signed(std::string_view token) const;
 
   const std::vector<PublicKey> keys_;
+  const std::size_t cached_max_;
 
   mutable Mutex mutex_;
   mutable std::map<Digest, Claims> cache_ GUARDED_BY(mutex_);  // by the SHA-256 of the token

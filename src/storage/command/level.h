@@ -117,6 +117,8 @@ inline constexpr std::uint32_t kSeventhLevel = 7;
 // A first attempt (Header::first_steps) pays for the bytes that it skips in a large row, and ends
 // within an instruction that deletes many rows.
 constexpr bool has_strict_first_attempts(std::uint32_t level) { return level >= kSeventhLevel; }
+// SQL has current_user().
+constexpr bool has_current_user(std::uint32_t level) { return level >= kSeventhLevel; }
 // A voter may become a non-voter (Member::is_demoted). It steps down if it has become the leader
 // meanwhile.
 constexpr bool can_demote(std::uint32_t level) { return level >= kSeventhLevel; }

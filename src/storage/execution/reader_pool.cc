@@ -10,6 +10,7 @@
 #include "common/base/memory_limit.h"
 #include "storage/command/command.h"
 #include "storage/command/level.h"
+#include "storage/execution/level_functions.h"
 #include "storage/execution/statement_runner.h"
 #include "storage/execution/user_scope.h"
 
@@ -245,8 +246,7 @@ Status ReaderPool::connect(Seat& seat) {
     rules.shared_foreign_keys = foreign_keys_;
     connection.set_foreign_keys(rules.shared_foreign_keys);
     connection.allow_alter_column(command::has_alter_column(level_));
-    return sqlite::status_of(connection.offer_added_functions(command::has_added_functions(level_)),
-                             "set up the SQL functions");
+    return offer_functions_of(level_, connection);
   };
   if (seat.connection) RETURN_IF_ERROR(follow_cluster(*seat.connection));
   const std::uint64_t generation = schema_generation_;

@@ -4,15 +4,9 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "storage/execution/level_functions.h"
 
 namespace rqlite::execution {
-namespace {
-
-Status offer_functions(sqlite::Connection& connection, bool offers) {
-  return sqlite::status_of(connection.offer_added_functions(offers), "set up the SQL functions");
-}
-
-}  // namespace
 
 Result<std::unique_ptr<Writer>> Writer::open(const Options& options, const SessionState& state) {
   std::unique_ptr<Writer> writer(
@@ -35,8 +29,8 @@ Status Writer::connect(const SessionState& state) {
   schema_generation_++;
   Result<std::unique_ptr<sqlite::Connection>> opened =
       sqlite::Connection::open_writer(options_.path, vfs_, false, options_.connection.extensions);
-  Status status =
-      opened.ok() ? offer_functions(**opened, settings_.has_added_functions) : opened.error();
+  Status status = opened.status();
+  if (status.ok() && settings_.is_of_entry) status = offer_functions_of(settings_.level, **opened);
   if (status.ok()) status = pending_.move_to(**opened);
   if (!status.ok()) {
     pending_.abandon();
@@ -113,8 +107,8 @@ void Writer::set_watcher(sqlite::FileWatcher* watcher) {
 
 Writer::Settings Writer::settings_of(const command::Header& entry) const {
   if (!command::entries_set_foreign_keys(entry.level))
-    return {command::kFirstLevel, options_.connection.foreign_keys, false};
-  return {entry.level, entry.foreign_keys, command::has_added_functions(entry.level)};
+    return {command::kFirstLevel, options_.connection.foreign_keys, true};
+  return {entry.level, entry.foreign_keys, true};
 }
 
 void Writer::apply_settings() {
@@ -138,7 +132,7 @@ void Writer::apply_settings() {
 Status Writer::set_up_for(const command::Header& entry) {
   const Settings wanted = settings_of(entry);
   if (wanted == settings_) return {};
-  RETURN_IF_ERROR(offer_functions(*connection_, wanted.has_added_functions));
+  RETURN_IF_ERROR(offer_functions_of(wanted.level, *connection_));
   settings_ = wanted;
   apply_settings();
   cache_->forget_prepared();  // what may be prepared has changed

@@ -216,9 +216,8 @@ class Writer {
   struct Settings {
     std::uint32_t level = command::kFirstLevel;
     bool foreign_keys = false;
-    // Until the first entry, as on a new connection: each change makes SQLite read the schema
-    // again.
-    bool has_added_functions = true;
+    // Until the first entry, SQL has all functions: each change makes SQLite read the schema again.
+    bool is_of_entry = false;
 
     friend bool operator==(const Settings&, const Settings&) = default;
   };

@@ -136,15 +136,15 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
   }
   bell_.database = database_;
   // Before the schema is read, if possible: afterwards, SQLite must read it again.
-  if (Error error = offer_added_functions(extensions.empty()); !error.ok()) return error;
+  if (extensions.empty()) {
+    if (Error error = offer_added_functions(AddedFunctions::Set::kAll); !error.ok()) return error;
+  }
   if (Error error = execute(pragmas); !error.ok()) return error;
   // Before the extensions, because one of them may have real ones.
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
   // Before the server's own functions, so that no extension can replace these.
   if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
-  if (!extensions.empty()) {
-    if (Error error = offer_added_functions(true); !error.ok()) return error;
-  }
+  if (Error error = offer_added_functions(AddedFunctions::Set::kAll); !error.ok()) return error;
   authorizer_.attach(database_, writer);
   sqlite3_set_authorizer(
       database_,
@@ -524,10 +524,11 @@ void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);
 }
 
-Error Connection::offer_added_functions(bool offers) {
-  if (offers == added_functions_.are_added()) return {};
-  if (!offers) return error_of(added_functions_.remove(database_));
-  Error error = error_of(added_functions_.add(database_, &authorizer_));
+Error Connection::offer_added_functions(AddedFunctions::Set set) {
+  if (set == added_functions_.added()) return {};
+  Error error = error_of(added_functions_.remove(database_));
+  if (!error.ok() || set == AddedFunctions::Set::kNone) return error;
+  error = error_of(added_functions_.add(database_, set, &authorizer_));
   // Another attempt would take the part that exists for an extension's.
   if (!error.ok()) added_functions_.remove(database_);
   return error;

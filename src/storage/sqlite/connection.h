@@ -142,6 +142,10 @@ class Connection {
   // The same for their number; null ends it. Call it before their statements are prepared.
   void count_changes(ChangeCounts* counts);
 
+  // What current_user() returns from now on; empty: NULL. The bytes must stay until the next call.
+  void name_user(std::string_view name) {
+    authorizer_.user_name() = {name.data(), static_cast<int>(name.size())};
+  }
   // Statements that clients prepare from now on need the rights in `limits`, and those that they
   // run count towards its rows, from zero. Those that are prepared already are not checked again.
   void limit_user(std::optional<UserLimits> limits);
@@ -194,9 +198,9 @@ class Connection {
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
-  // Whether SQL has the functions of functions/added_functions.h, as it has at first. To add them
-  // takes memory; an error changes nothing. Precondition of a change: is_autocommit().
-  [[nodiscard]] Error offer_added_functions(bool offers);
+  // Which functions of functions/added_functions.h SQL has; at first all. To add them takes memory,
+  // and an error leaves none. Precondition of a change: is_autocommit().
+  [[nodiscard]] Error offer_added_functions(AddedFunctions::Set set);
   // While this is on, PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores, keeps
   // DROP TABLE from deleting or changing the rows that refer to the table.
   void honor_late_foreign_keys_off(bool honors);

@@ -86,6 +86,19 @@ def test_history_lists_a_write_if_it_has_changed_something(trial):
             assert "error" not in past and past.get("values", []) == expected
 
 
+@on_every_route(CHANGE, combines_variants=True)
+def test_trigger_sees_the_senders_name_on_every_member(trial):
+    trial.start()
+    trial.must("CREATE TABLE audit(who)",
+               "CREATE TRIGGER noted AFTER INSERT ON t BEGIN INSERT INTO audit VALUES(current_user()); END")
+    write(trial)
+    # An undo restores stored values, and fires no such trigger.
+    expected = None if trial.route.name == "undo" else [[trial.route.user or trial.user]]
+    for node in trial.nodes:
+        [result] = trial.ask("POST", "/db/query?level=linearizable", ["SELECT * FROM audit"], node).results
+        assert "error" not in result and result.get("values") == expected
+
+
 @on_every_route(*EACH_KIND)
 def test_undo_takes_back_the_last_change(trial):
     trial.start()

@@ -52,6 +52,13 @@ TEST(CredentialsIdentityTest, OnlyARightPasswordYieldsAName) {
   EXPECT_EQ(runs_as(users.check(Login{"bob", "wrong"}, {kExecute})), " writes");
 }
 
+TEST(CredentialsIdentityTest, ReadThatAnyoneMaySendStillGetsItsName) {
+  const Credentials users({{"*", std::nullopt, {kQuery}}, {"bob", kHashOfSecret, {}}});
+  EXPECT_EQ(users.check(Login{"bob", "secret"}, {kQuery}).verdict,
+            Decision::Verdict::kNeedsHashing);
+  EXPECT_EQ(users.verify(Login{"bob", "secret"}, {kQuery}).identity->name, "bob");
+}
+
 TEST(CredentialsIdentityTest, LimitsOfEverybodyHoldForWhoeverLacksThePermission) {
   const Credentials users(entries_of(
       kAgentEntry + R"(,{"username":"*","perms":["limited"],"tables":{"news":["read"]}},)" +

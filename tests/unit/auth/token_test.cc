@@ -10,6 +10,8 @@
 namespace rqlite::auth {
 namespace {
 
+constexpr std::size_t kCachedMax = 20;
+
 class TokenTest : public ::testing::Test {
  protected:
   static WallTime at(std::int64_t seconds) { return WallTime(std::chrono::seconds(seconds)); }
@@ -23,7 +25,7 @@ class TokenTest : public ::testing::Test {
   }
 
   const PrivateKey key_ = PrivateKey::generate();
-  const TokenVerifier verifier_{*PublicKey::parse_all(key_.public_pem())};
+  const TokenVerifier verifier_{*PublicKey::parse_all(key_.public_pem()), kCachedMax};
 };
 
 TEST_F(TokenTest, IssuedTokenHasItsClaims) {
@@ -88,10 +90,10 @@ TEST_F(TokenTest, LongTokenIsRefused) {
 }
 
 TEST_F(TokenTest, CacheIsBounded) {
-  for (std::int64_t i = 1; i <= std::int64_t{TokenVerifier::kCachedMax} + 10; i++) {
+  for (std::int64_t i = 1; i <= std::int64_t{kCachedMax} + 10; i++) {
     ASSERT_EQ(refusal(issue_token({.expires = i}, key_)), "");
   }
-  EXPECT_EQ(verifier_.cached(), TokenVerifier::kCachedMax);
+  EXPECT_EQ(verifier_.cached(), kCachedMax);
 }
 
 }  // namespace

@@ -43,7 +43,12 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
         fmt::format(R"({{"seq":{},"new":true,"client":{}}})", seq, client)));
     return request;
   }
-  builder.begin_statement("INSERT INTO w(client, seq, r) VALUES(?, ?, random())");
+  // Under another client's name, it stores no row.
+  builder.begin_statement(seq % 8 == 3
+                              ? fmt::format("INSERT INTO w(client, seq, r) SELECT ?, ?, random() "
+                                            "WHERE current_user() IS {}",
+                                            client % kClientsPerMember == 0 ? "'limited'" : "NULL")
+                              : "INSERT INTO w(client, seq, r) VALUES(?, ?, random())");
   for (const std::uint64_t value : {client, seq}) {
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(value)));
   }

@@ -162,13 +162,72 @@ TEST_F(AddedFunctionsTest, SchemaMayCallThemWithOtherArguments) {
             "error: wrong number of arguments to function median()");
 }
 
+TEST_F(AddedFunctionsTest, CurrentUserIsReadAtEachRun) {
+  ASSERT_EQ(apply("CREATE TABLE t(who DEFAULT (current_user())); CREATE TABLE audit(who);"
+                  "CREATE TRIGGER noted AFTER INSERT ON t BEGIN "
+                  "INSERT INTO audit VALUES(current_user()); END"),
+            "");
+  std::string_view text = "INSERT INTO t DEFAULT VALUES";
+  Error error;
+  Statement insert = writer().prepare(text, true, error);
+  for (const std::string_view name : {"ann", "", "b'ob"}) {
+    writer().name_user(name);
+    ASSERT_EQ(insert.step(error), Statement::Step::kDone);
+    insert.reset();
+  }
+  EXPECT_EQ(apply("SELECT quote(who) FROM t UNION ALL SELECT quote(who) FROM audit"),
+            "'ann',NULL,'b''ob','ann',NULL,'b''ob'");
+}
+
+TEST_F(AddedFunctionsTest, NothingStoredMayDependOnCurrentUser) {
+  ASSERT_EQ(apply("CREATE TABLE t(a)"), "");
+  for (const char* each : {"CREATE INDEX i ON t(a || current_user())",
+                           "CREATE UNIQUE INDEX i ON t(a) WHERE a = CURRENT_USER ( )",
+                           "CREATE TABLE u(a DEFAULT 1 CHECK (a = current_user()))",
+                           "CREATE TEMP TABLE u(a, b AS (current_user()) STORED)",
+                           "ALTER TABLE t ADD COLUMN b GENERATED ALWAYS AS (current_user())",
+                           "ALTER TABLE t ADD COLUMN b CHECK (b = current_user())"}) {
+    EXPECT_THAT(apply(each), HasSubstr("current_user() cannot be used")) << each;
+  }
+  EXPECT_EQ(apply("CREATE TABLE v(a CHECK (a > 0), b DEFAULT (current_user()));"
+                  "CREATE TABLE w AS WITH c AS (SELECT current_user()) SELECT * FROM c;"
+                  "CREATE TABLE current_user(id); CREATE INDEX j ON current_user(id)"),
+            "");
+  // The early check does not know this spelling.
+  ASSERT_EQ(apply(R"(CREATE TABLE x(a CHECK (a = "current_user"())))"), "");
+  replica_.reopen();
+  EXPECT_EQ(apply("INSERT INTO x VALUES(1)"),
+            "error: non-deterministic use of current_user() in a CHECK constraint");
+}
+
+TEST_F(AddedFunctionsTest, LimitedUserSearchesItsOwnRowsByIndex) {
+  ASSERT_EQ(apply("CREATE TABLE r(device, time, PRIMARY KEY(device, time));"
+                  "INSERT INTO r VALUES('ann', 1), ('ann', 9), ('bob', -9223372036854775808);"
+                  "CREATE VIEW mine AS SELECT time FROM r WHERE device = current_user();"
+                  "CREATE VIEW united AS SELECT time FROM r WHERE device = current_user() "
+                  "UNION SELECT time FROM r WHERE device = 'all'"),
+            "");
+  const Bytes limits = UserLimits::encode({{"mine", {Right::kRead}}, {"united", {Right::kRead}}});
+  writer().name_user("ann");
+  writer().limit_user(UserLimits(limits));
+  for (const std::string view : {"mine", "united"}) {
+    EXPECT_EQ(apply("SELECT * FROM " + view + " WHERE time > 5"), "9");
+    EXPECT_THAT(apply("EXPLAIN QUERY PLAN SELECT * FROM " + view + " WHERE time > 5"),
+                HasSubstr("(device=? AND time>?)"));
+    // It would overflow for the hidden row.
+    EXPECT_EQ(apply("SELECT * FROM " + view + " WHERE abs(time) > 5"), "9");
+  }
+  writer().limit_user(std::nullopt);
+}
+
 TEST_F(AddedFunctionsTest, AreMissingBelowTheirLevel) {
   ASSERT_EQ(apply(kPoints), "");
-  ASSERT_TRUE(writer().offer_added_functions(false).ok());
+  ASSERT_TRUE(writer().offer_added_functions(AddedFunctions::Set::kNone).ok());
   EXPECT_EQ(apply("SELECT median(1)"), "error: no such function: median");
   EXPECT_EQ(apply("SELECT * FROM generate_series(1)"), "error: no such table: generate_series");
   EXPECT_THAT(apply("INSERT INTO p(v) VALUES('[1,1]')"), HasSubstr("unknown function"));
-  ASSERT_TRUE(writer().offer_added_functions(true).ok());
+  ASSERT_TRUE(writer().offer_added_functions(AddedFunctions::Set::kWithoutCurrentUser).ok());
+  EXPECT_EQ(apply("SELECT current_user()"), "error: no such function: current_user");
   EXPECT_EQ(apply("INSERT INTO p(v) VALUES('[1,1]'); SELECT median(1)"), "1.000000");
 }
 

@@ -104,6 +104,12 @@ int rqlite_wal_page_bytes(struct sqlite3* database);
 int rqlite_compact_wal(struct sqlite3* database, uint32_t frames, uint32_t obsolete_min);
 
 // rights.c
+struct RqliteName {
+  const char* text;
+  int bytes;  // 0: there is no name
+};
+// `name` must outlive the connection's statements.
+int rqlite_add_current_user(struct sqlite3* database, struct RqliteName* name);
 void rqlite_ask_for_rights(struct sqlite3* db, int asks, int merges_views, int reads_all_tables);
 int rqlite_authorizes_own_text(struct sqlite3* db);
 int rqlite_authorizes_key_action(struct sqlite3* db);

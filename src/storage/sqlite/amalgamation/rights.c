@@ -136,6 +136,26 @@ static int never_fails(int operator) {
   }
 }
 
+// SQLite treats it like date('now'): it computes it once for each run of a statement, and fails it where a stored
+// value would depend on it. If it were not marked as deterministic, a schema that uses it so could not be read.
+static void current_user(sqlite3_context *call, int count, sqlite3_value **arguments) {
+  UNUSED_PARAMETER2(count, arguments);
+  const struct RqliteName *name = sqlite3_user_data(call);
+  if (sqlite3NotPureFunc(call) && name->bytes > 0) sqlite3_result_text(call, name->text, name->bytes, SQLITE_TRANSIENT);
+}
+
+int rqlite_add_current_user(sqlite3 *db, struct RqliteName *name) {
+  const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+  return sqlite3_create_function(db, "current_user", 0, flags, name, current_user, 0, 0);
+}
+
+// That is the only function known not to fail. An extension's may have the same name.
+static int calls_current_user(const Walker *walker, const Expr *expression) {
+  if (expression->op != TK_FUNCTION || expression->x.pList != 0) return 0;
+  const FuncDef *function = sqlite3FindFunction(walker->pParse->db, expression->u.zToken, 0, SQLITE_UTF8, 0);
+  return function != 0 && function->xSFunc == current_user;
+}
+
 static int report_leak(Walker *walker) {
   walker->eCode = 1;
   return WRC_Abort;
@@ -151,7 +171,8 @@ static int find_leak(Walker *walker, Expr *expression) {
 
 static int find_fallible_expression(Walker *walker, Expr *expression) {
   const int op = expression->op;
-  return op == TK_COLUMN || op == TK_SELECT || op == TK_EXISTS || never_fails(op) ? WRC_Continue : report_leak(walker);
+  const int is_harmless = op == TK_COLUMN || op == TK_SELECT || op == TK_EXISTS || never_fails(op);
+  return is_harmless || calls_current_user(walker, expression) ? WRC_Continue : report_leak(walker);
 }
 
 // An automatic index may compute virtual columns that the view does not name.
@@ -186,7 +207,7 @@ static int search_expression(Walker *walker, Expr *expression) {
   FailureSearch *search = (FailureSearch *)walker;
   int is_harmless;
   if (expression->op != TK_COLUMN) {
-    is_harmless = computes_without_failure(expression->op);
+    is_harmless = computes_without_failure(expression->op) || calls_current_user(walker, expression);
   } else if (expression->iTable == search->view->iCursor) {
     is_harmless = is_plain_column(search->view, expression->iColumn);
   } else {
@@ -202,10 +223,11 @@ static int search_sources(Walker *walker, Select *select) {
 }
 
 // Whether nothing can fail in the conditions and sources of `select`, apart from the source `view`.
-static int chooses_rows_safely(Select *select, const SrcItem *view) {
+static int chooses_rows_safely(const sqlite3 *db, Select *select, const SrcItem *view) {
   // SQLite asks again for each view of a join whenever it has merged one, and no budget counts that time.
   enum { kNodesMax = 2000 };
-  FailureSearch search = {{.xExprCallback = search_expression, .xSelectCallback = search_sources}, view, kNodesMax};
+  FailureSearch search = {
+      {.pParse = db->pParse, .xExprCallback = search_expression, .xSelectCallback = search_sources}, view, kNodesMax};
   Walker *walker = &search.walker;
   for (Select *part = select; part != 0; part = part->pPrior) {
     if (search_sources(walker, part) || sqlite3WalkExpr(walker, part->pWhere)) return 0;
@@ -219,12 +241,12 @@ static int chooses_rows_safely(Select *select, const SrcItem *view) {
 }
 
 // Whether the view computes its columns only for rows that it shows, and nothing else in it can fail.
-static int hides_rows_safely(const SrcItem *view) {
+static int hides_rows_safely(const sqlite3 *db, const SrcItem *view) {
   Select *select = view->u4.pSubq->pSelect;
   for (const Select *part = select; part != 0; part = part->pPrior) {
     if (part->pHaving != 0 || part->pLimit != 0 || (part->pPrior != 0 && part->op != TK_ALL)) return 0;
   }
-  return chooses_rows_safely(select, view);
+  return chooses_rows_safely(db, select, view);
 }
 
 // Whether the source has one row for each row of an ordinary table.
@@ -245,14 +267,15 @@ static int may_merge(const sqlite3 *db, Select *query, const SrcItem *view) {
   // The right to read all tables does not cover every virtual one.
   Walker sources = {.xExprCallback = sqlite3ExprWalkNoop, .xSelectCallback = find_fallible_source};
   if (db->bAsksForRights == kAsksAndHidesNoTable && !sqlite3WalkSelect(&sources, view->u4.pSubq->pSelect)) return 1;
-  return shows_all_rows(view) || (hides_rows_safely(view) && chooses_rows_safely(query, view));
+  return shows_all_rows(view) || (hides_rows_safely(db, view) && chooses_rows_safely(db, query, view));
 }
 
 // Whether any condition may pass the barrier. Nothing in the view may fail for a hidden row: the condition would
 // choose the rows that it fails for, and so reveal their values.
 static int takes_conditions(const sqlite3 *db, const SrcItem *view) {
-  if (db->bAsksForRights >= kAsksAndMergesViews && hides_rows_safely(view)) return 1;
-  Walker walker = {.xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
+  if (db->bAsksForRights >= kAsksAndMergesViews && hides_rows_safely(db, view)) return 1;
+  Walker walker = {
+      .pParse = db->pParse, .xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
   sqlite3WalkSelect(&walker, view->u4.pSubq->pSelect);
   return !walker.eCode;
 }

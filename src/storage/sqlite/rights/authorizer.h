@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/bytes.h"
+#include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/rights/user_limits.h"
 #include "storage/sqlite/setting_history.h"
 
@@ -92,6 +93,8 @@ class Authorizer {
   // The tables that compiled statements change, as in WriteSummary, until the caller takes them.
   [[nodiscard]] Bytes& changed_tables() { return changed_tables_; }
 
+  // What current_user() returns.
+  [[nodiscard]] RqliteName& user_name() { return user_name_; }
   void limit_user(std::optional<UserLimits> limits) { limits_ = limits; }
   [[nodiscard]] bool is_limited() const { return limits_.has_value(); }
   // For a table that a running statement names in a value. Empty if the user may read it.
@@ -119,6 +122,7 @@ class Authorizer {
   sqlite3* database_ = nullptr;
   bool is_writer_ = false;
   Rules rules_;
+  RqliteName user_name_{};
   std::optional<UserLimits> limits_;
   std::string denial_;
 
