@@ -116,7 +116,7 @@ void warn_of_table(const Change& change, std::vector<std::string>& warnings) {
 }
 
 void warn_of_indexes(const Plan& plan, std::vector<std::string>& warnings) {
-  for (const std::string& name : indexes_to_rebuild(plan)) {
+  for (const std::string& name : plan.rebuilt_indexes) {
     warnings.push_back(
         fmt::format("The full-text index {} is rebuilt, while other writes wait.", name));
   }

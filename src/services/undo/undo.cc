@@ -17,7 +17,6 @@
 #include "services/undo/identity/realign.h"
 #include "services/undo/identity/reused_ids.h"
 #include "services/undo/plan/dropped_columns.h"
-#include "services/undo/plan/full_text.h"
 #include "services/undo/plan/rehearsal.h"
 #include "services/undo/preview.h"
 
@@ -53,8 +52,9 @@ Result<Report> Undo::prepare() {
   now_->execute("BEGIN");
   do {
     mark_conflicts();
-  } while (attempt_.ok() && (realign_tables() || keep_later_rows(*plan_, *rules_) ||
-                             give_up_migration() || skip_indexes_of_conflicts(*plan_, *rules_)));
+  } while (attempt_.ok() &&
+           (realign_tables() || keep_later_rows(*plan_, *rules_) || give_up_migration()));
+  if (attempt_.ok() && index_proofs_->decide(*rules_)) mark_conflicts();
   RETURN_IF_ERROR(attempt_.status());
   Report report = preview(*plan_, *rules_);
   now_->execute("COMMIT");
@@ -139,6 +139,7 @@ bool Undo::read_later(const Past::Visit& visit) {
   now_->execute("BEGIN");
   const Result<bool> is_complete = past_.read_later([&](const PastWrite& write) {
     ids_->add(write);
+    for (const auto& each : history::tables_of(write.effect)) index_proofs_->note_later_write(each);
     if (visit) visit(write);
   });
   ids_->settle();
@@ -146,6 +147,7 @@ bool Undo::read_later(const Past::Visit& visit) {
   attempt_.note(is_complete.status());
   if (!is_complete.ok() || *is_complete) return true;
   ids_->add_gap();
+  index_proofs_->note_gap();
   return false;
 }
 
@@ -153,7 +155,9 @@ void Undo::follow_later_writes() {
   moved_keys_.emplace(*plan_, *ids_);
   const Names tables = tables_with_needed_ids(*plan_);
   ids_->follow_only(tables);
-  relies_on_history_ = !tables.empty() || !moved_keys_->empty();
+  index_proofs_.emplace(*plan_);
+  relies_on_history_ =
+      !tables.empty() || !moved_keys_->empty() || index_proofs_->needs_later_writes();
   if (!relies_on_history_ && std::ranges::none_of(plan_->changes, EarlierUndos::concerns)) return;
   if (!read_later([this](const PastWrite& write) { undos_.add(write); })) {
     plan_->warnings.emplace_back(
@@ -169,6 +173,8 @@ Script Undo::find_late_conflicts() {
   if (relies_on_history_) read_later(nullptr);  // so that little is left while other writes wait
   if (attempt_.ok()) attempt_.note(live_.hold_writes());
   if (relies_on_history_) read_later(nullptr);
+  if (!index_proofs_->still_hold())
+    attempt_.note(invalid("a write during the undo concerns a full-text index: try again"));
   const StagingTable late{plan_->prefix + "late", plan_->notes().definition};
   now_->execute("BEGIN; " + late.create(true));
   note_conflicts_from_past(late.name);

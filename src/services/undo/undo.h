@@ -13,6 +13,7 @@
 #include "services/undo/identity/moved_keys.h"
 #include "services/undo/live.h"
 #include "services/undo/past.h"
+#include "services/undo/plan/index_proof.h"
 #include "services/undo/plan/plan.h"
 #include "services/undo/plan/rules.h"
 #include "services/undo/report.h"
@@ -84,6 +85,7 @@ class Undo {
   std::optional<Plan> plan_;
   std::optional<IdHolders> ids_;
   std::optional<MovedKeys> moved_keys_;
+  std::optional<IndexProofs> index_proofs_;
   EarlierUndos undos_;
   bool relies_on_history_ = false;  // that of later writes
   std::optional<Rules> rules_;

@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
+#include <array>
 #include <string>
 
 #include "common/base/random.h"
@@ -116,6 +117,14 @@ class RandomIndex {
   int ids_ = 0;
 };
 
+// SQL that gives the table the rows that it has in `db`, through its triggers.
+std::string refill_of(Timeline& db) {
+  return db.rows(
+      "SELECT 'DELETE FROM posts;' || coalesce(group_concat(format("
+      "'INSERT INTO posts VALUES (%d, %Q, %d, %d, %d);', id, body, is_draft, views, slug), ''), "
+      "'') FROM posts");
+}
+
 TEST(FullTextTest, IndexHoldsWhatItsTriggersMakeOfTheRows) {
   for (const std::uint64_t seed : seeds(300)) {
     const CurrentSeed current(seed);
@@ -133,12 +142,7 @@ TEST(FullTextTest, IndexHoldsWhatItsTriggersMakeOfTheRows) {
     // Plain SQLite gets the same rows without any mistake, also if the undo has skipped some.
     const std::string rows = later.empty() ? rows_of(db.before(), "SELECT * FROM posts") : "";
     ASSERT_TRUE(!later.empty() || db.rows("SELECT * FROM posts") == rows);
-    const std::string refill = db.rows(
-        "SELECT 'DELETE FROM posts;' || coalesce(group_concat(format("
-        "'INSERT INTO posts VALUES (%d, %Q, %d, %d, %d);', id, body, is_draft, views, slug), ''), "
-        "'') "
-        "FROM posts");
-    Timeline plain(random.setup, {refill});
+    Timeline plain(random.setup, {refill_of(db)});
     ASSERT_EQ(random.terms_in(db.now()), random.terms_in(plain.now()));
   }
 }
@@ -246,7 +250,8 @@ TEST(FullTextTest, IndexThatTheApplicationMaintainsIsRebuiltOnlyIfItHoldsAllOfIt
 TEST(FullTextTest, CreatesNoIndexThatHeldOnlyAPartOfItsContent) {
   for (const char* more : {kDraft, "UPDATE t SET a = 'word secret'"}) {
     Timeline db(posts() + more, {"DROP TABLE f"});
-    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("cannot create the full-text index f"));
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+    EXPECT_EQ(db.rows("SELECT count(*) FROM f('draft OR secret')"), "0");
   }
   Timeline db(
       "CREATE TABLE t (a); INSERT INTO t VALUES ('word');"
@@ -256,12 +261,79 @@ TEST(FullTextTest, CreatesNoIndexThatHeldOnlyAPartOfItsContent) {
   EXPECT_EQ(db.rows("SELECT a FROM f WHERE f MATCH 'word'"), "word");
 }
 
-TEST(FullTextTest, WarnsOfChangesThatNoTriggerPassesOn) {
-  Timeline db(posts() + kDraft, {"DELETE FROM t WHERE a = 'word'"});
-  // The write has named only `t`.
-  EXPECT_EQ(db.undo_and_list_conflicts({{"t"}}), "");
-  EXPECT_THAT(db.report.warnings, Contains(HasSubstr("No trigger passes these changes of t")));
-  EXPECT_EQ(db.rows("SELECT rowid FROM f('word OR draft')"), "1");
+TEST(FullTextTest, ChangeWithoutTriggerNeedsAnUntouchedIndexOrARebuild) {
+  const std::string remove = "INSERT INTO f (f, rowid, a) VALUES ('delete', 1, 'word')";
+  const Script write{"DELETE FROM t WHERE a = 'word'"};
+  Timeline untouched(posts() + kDraft, write);
+  EXPECT_EQ(untouched.undo_and_list_conflicts(), "");
+  EXPECT_EQ(untouched.rows("SELECT rowid FROM f('word OR draft')"), "1");
+  Timeline whole(posts(), write);
+  whole.later(remove);
+  EXPECT_EQ(whole.undo_and_list_conflicts(), "");
+  EXPECT_EQ(whole.rows("SELECT rowid FROM f('word')"), "1");
+  Timeline partial(posts() + kDraft, write);
+  partial.later(remove);
+  EXPECT_THAT(partial.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+  Timeline other_column(posts() + kDraft, {"UPDATE t SET author = 7"});
+  other_column.later(remove);
+  EXPECT_EQ(other_column.undo_and_list_conflicts(), "");
+}
+
+TEST(FullTextTest, WriteDuringTheUndoEndsAProofThatReliesOnNone) {
+  Timeline db(posts(), {"DELETE FROM t"});
+  db.before_hold = [&db] {
+    db.later("INSERT INTO f (f) VALUES ('rebuild')");
+    return Status();
+  };
+  EXPECT_THAT(db.undo().status().text(), HasSubstr("concerns a full-text index"));
+  EXPECT_EQ(db.rows("SELECT count(*) FROM t"), "0");
+}
+
+TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
+  for (const std::string module : {"fts5", "fts4"}) {
+    for (const std::string value : {"new.a", "new.a || ' tag'"}) {
+      Timeline db(fmt::format("CREATE TABLE t (id INTEGER PRIMARY KEY, a);"
+                              "CREATE VIRTUAL TABLE f USING {}(a, content=t);"
+                              "CREATE TRIGGER i AFTER INSERT ON t BEGIN "
+                              "INSERT INTO f (rowid, a) VALUES (new.id, {}); END;"
+                              "INSERT INTO t VALUES (1, 'old text'), (2, 'text');"
+                              "REPLACE INTO t VALUES (1, 'new')",
+                              module, value),
+                  {"DROP TABLE f; DROP TABLE t"});
+      EXPECT_EQ(db.undo_and_list_conflicts().empty(), value == "new.a") << module << value;
+      EXPECT_EQ(db.rows("SELECT count(*) FROM f WHERE f MATCH 'new'"),
+                value == "new.a" ? "1" : "0");
+    }
+  }
+}
+
+TEST(FullTextTest, UndoOfAMigrationLeavesTheIndexRightOrIsAConflict) {
+  int undone = 0;
+  for (const std::uint64_t seed : seeds(300)) {
+    const CurrentSeed current(seed);
+    RandomIndex random(seed);
+    const std::array<std::string, 5> migrations{
+        "DROP TRIGGER i", "DROP TRIGGER i; DROP TRIGGER d; DROP TRIGGER u1; DROP TRIGGER u2",
+        "DROP TRIGGER i; DROP TRIGGER d; DROP TRIGGER u1; DROP TRIGGER u2; DROP TABLE f",
+        "ALTER TABLE posts DROP views",
+        "CREATE TABLE n (id INTEGER PRIMARY KEY, body, is_draft, slug);"
+        "INSERT INTO n SELECT id, body, is_draft, slug FROM posts; DROP TABLE posts;"
+        "ALTER TABLE n RENAME TO posts"};
+    const std::string& write = migrations[seed % migrations.size()];
+    const Script later = seed % 3 == 0 ? Script() : random.statements(3);
+    SCOPED_TRACE(fmt::format("{}\n{}\n{}", random.setup, write, fmt::join(later, "; ")));
+    Timeline db(random.setup, {write}, true, /*may_fail=*/true);
+    for (const std::string& each : later) db.later(each);
+    const Result<Undo::Outcome> outcome = db.undo();
+    // Only an index without rows of its own may be impossible to restore.
+    ASSERT_TRUE(outcome.ok() || !later.empty() || write.ends_with("DROP TABLE f"))
+        << outcome.status().text();
+    if (!outcome.ok()) continue;
+    undone++;
+    Timeline plain(random.setup, {refill_of(db)});
+    ASSERT_EQ(random.terms_in(db.now()), random.terms_in(plain.now()));
+  }
+  EXPECT_GT(undone, 0);
 }
 
 TEST(FullTextTest, TriggerThatReadsAnotherChangedTableDoesNotFire) {

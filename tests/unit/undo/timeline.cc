@@ -8,6 +8,7 @@
 
 #include "common/sql/scanner.h"
 #include "services/undo/commit/sender.h"
+#include "storage/sqlite/scoped_flag.h"
 
 namespace rqlite::undo {
 namespace {
@@ -82,8 +83,10 @@ Timeline::Recorded& Timeline::record() {
   execution::RequestEffect effect{.has_run = true, .ids = summary_.ids.encode(0)};
   summary_.ids.clear();
   sqlite::Error error;
-  std::string_view list = "SELECT name FROM sqlite_schema";
+  // A write may name more tables than it changes. Only for full-text indexes that costs a conflict.
+  std::string_view list = "SELECT name FROM sqlite_schema WHERE sql NOT LIKE '%USING fts%'";
   sqlite::Statement names = before_->prepare(list, false, error);
+  effect.tables = std::exchange(summary_.tables, {});
   while (names.step(error) == kHasRow) sqlite::add_name(effect.tables, names.column(0).bytes);
   return writes_.emplace_back(Recorded{std::move(effect)});
 }
@@ -103,7 +106,15 @@ Result<std::unique_ptr<Connection>> Timeline::open_scratch() {
 }
 
 void Timeline::run(Connection& connection, const std::string& sql) const {
-  const sqlite::Error error = connection.execute(sql);
+  // As a client, so that the summary names the tables.
+  const sqlite::ScopedFlag allowed(connection.authorizer().rules().allows_vacuum);
+  sqlite::Error error;
+  for (std::string_view rest = sql; !rest.empty() && error.ok();) {
+    sqlite::Statement statement = connection.prepare(rest, false, error);
+    if (!statement.has_value()) break;
+    while (statement.step(error) == kHasRow) {
+    }
+  }
   EXPECT_TRUE(may_fail_ || error.ok()) << sql << ": " << error.text;
   if (!error.ok() && !connection.is_autocommit()) CHECK(connection.execute("ROLLBACK").ok());
 }

@@ -98,7 +98,7 @@ class Transaction {
     change_tables();
     restore_sequences();
     create_other_objects();
-    for (const std::string& name : indexes_to_rebuild(plan_)) {
+    for (const std::string& name : plan_.rebuilt_indexes) {
       add("INSERT INTO {} ({}) VALUES ('rebuild')", in_main(name), sql::quoted_name(name));
     }
     add("SELECT count(*) AS skipped FROM {}", rules_.conflicts());
@@ -137,7 +137,7 @@ class Transaction {
         names.merge(now_.descendants_of(change.table.name));
       }
     }
-    for (const std::string& each : indexes_to_rebuild(plan_)) names.insert(to_lower(each));
+    for (const std::string& each : plan_.rebuilt_indexes) names.insert(to_lower(each));
     Terms is_unrelated;
     for (const std::string& each : names) {
       // A quote in a name may be doubled in a definition.
@@ -332,8 +332,7 @@ Script rehearsed_changes(const Plan& plan, const Rules& rules) {
 bool changes_more_than_rows(const Plan& plan) {
   const auto is_copy = [](const Change& each) { return each.kind == Change::Kind::kCopy; };
   return !plan.steps.empty() || std::ranges::any_of(plan.changes, is_copy) ||
-         (plan.changes.empty() &&
-          !(sequences_of(plan).empty() && indexes_to_rebuild(plan).empty()));
+         (plan.changes.empty() && !(sequences_of(plan).empty() && plan.rebuilt_indexes.empty()));
 }
 
 std::string explain_failure(const std::string& error) {

@@ -93,7 +93,7 @@ class Plan {
   WrittenTables written;
   std::vector<Step> steps;
   std::vector<Change> changes;
-  // See full_text.h.
+  // See full_text.h and index_proof.h.
   Names followed_indexes;
   std::vector<std::string> rebuilt_indexes;
   std::vector<std::string> reasons;

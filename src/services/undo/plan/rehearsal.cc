@@ -76,7 +76,7 @@ Names rehearse(const Plan& plan, const WrittenTables& written, Past& past) {
     const bool has_trigger = std::ranges::any_of(
         triggers_of(after, index), [&](const Object* each) { return is_undone(each->owner); });
     if (has_trigger) triggered.push_back(&index);
-    if (has_trigger || is_undone(index.owner)) unreversed.insert(index.owner);
+    if (has_trigger || written.all.contains(index.owner)) unreversed.insert(index.owner);
   }
   if (triggered.empty() || !now.attempt().ok()) return unreversed;
   const auto connection = past.open_scratch();

@@ -1,5 +1,7 @@
 #include "services/undo/plan/trigger_text.h"
 
+#include <utility>
+
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
 
@@ -51,6 +53,22 @@ std::string TriggerText::only_for(const Names& tables) const {
     writes |= is_wanted;
   }
   return writes ? std::string(head_) + body + " END" : "";
+}
+
+bool TriggerText::only_copies_to(const std::string& table) const {
+  const std::string text = only_for({table});
+  if (mentions(head_, "when")) return false;
+  // INSERT … VALUES (new.a, 'b'); or DELETE … WHERE rowid = old.a; or UPDATE … SET a = new.a …
+  sql::Scanner scanner(std::string_view(text).substr(head_.size()));
+  std::string_view last;
+  for (auto word = scanner.next(); !word.empty(); last = std::exchange(word, scanner.next())) {
+    const bool is_operator = word.size() == 1 && !sql::is_word_character(word[0]) &&
+                             !is_one_of(word, {"(", ")", ",", ".", ";", "="});
+    const bool is_call = word == "(" && !equal_ignoring_case(last, "values") &&
+                         to_lower(sql::unquoted(last)) != table;
+    if (is_operator || is_call || is_one_of(word, {"select", "case", "and", "or"})) return false;
+  }
+  return true;
 }
 
 }  // namespace rqlite::undo

@@ -1,0 +1,213 @@
+#include "services/undo/plan/index_proof.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/sql/scanner.h"
+#include "services/undo/plan/full_text.h"
+#include "services/undo/plan/trigger_text.h"
+#include "services/undo/terms.h"
+#include "storage/sqlite/text/sql_writer.h"
+
+namespace rqlite::undo {
+namespace {
+
+bool is_external(const Table& index) { return index.kind == Table::Kind::kExternalContent; }
+
+// Whether an index with external content has all terms that a rebuild would give it, and unless
+// `may_have_more`, no others. SQLite tells by building a temporary one, which looks for its content
+// among the temporary tables.
+bool holds_its_content(State& state, const Object& index, const std::string& prefix,
+                       bool may_have_more) {
+  const Table& table = *state.table(index.name);
+  if (state.owner(table.content) == nullptr) return false;
+  const std::string content = in_main(table.content);
+  sql::Scanner head(index.sql);
+  for (int i = 0; i < 4; i++) head.next();  // CREATE VIRTUAL TABLE <name>
+  const bool is_fts5 = table.module == "fts5";
+  state.execute(fmt::format(
+      "PRAGMA query_only = OFF; CREATE TEMP VIEW {1} AS SELECT *{2} FROM {3};"
+      "CREATE VIRTUAL TABLE temp.{0}index {4}; INSERT INTO {0}index ({0}index) VALUES ('rebuild');"
+      "CREATE VIRTUAL TABLE temp.{0}rebuilt USING {5}(temp, {0}index{6});"
+      "CREATE VIRTUAL TABLE temp.{0}stored USING {5}(main, {7}{6})",
+      prefix, sql::quoted_name(table.content),
+      state.compiles("SELECT rowid FROM " + content) ? ", rowid AS rowid" : "", content,
+      index.sql.substr(head.place()), is_fts5 ? "fts5vocab" : "fts4aux",
+      is_fts5 ? ", instance" : "", sqlite::quoted_text(index.name)));
+  bool holds = true;
+  {
+    // Both come in the same order.
+    Cursor rebuilt = state.query(fmt::format("SELECT * FROM {}rebuilt", prefix));
+    Cursor stored = state.query(fmt::format("SELECT * FROM {}stored", prefix));
+    const auto are_equal = [&] {
+      // FTS4 only counts: term, column, documents, occurrences.
+      if (!is_fts5 && may_have_more) {
+        return std::ranges::equal(rebuilt.row().first(2), stored.row().first(2), is_identical) &&
+               rebuilt.integer(2) <= stored.integer(2) && rebuilt.integer(3) <= stored.integer(3);
+      }
+      return std::ranges::equal(rebuilt.row(), stored.row(), is_identical);
+    };
+    while (holds && rebuilt.next()) {
+      do holds = stored.next();
+      while (holds && may_have_more && !are_equal());
+      holds = holds && are_equal();
+    }
+    holds = holds && (may_have_more || !stored.next());
+  }
+  state.execute(fmt::format(
+      "DROP TABLE {0}stored; DROP TABLE {0}rebuilt; DROP TABLE {0}index; DROP VIEW temp.{1}",
+      prefix, sql::quoted_name(table.content)));
+  return holds;
+}
+
+}  // namespace
+
+std::vector<IndexProofs::Concerned> IndexProofs::concerned_indexes() const {
+  const auto& [before, after, now] = plan_.states;
+  std::vector<Concerned> all;
+  for (State* state : {&now, &before}) {
+    for (const Object& index : state->objects()) {
+      if (!is_full_text(*state, index) || plan_.final_owner(index.name) != &index) continue;
+      Concerned each{&index, state->table(index.name), state == &before};
+      if (is_external(*each.table) && plan_.final_owner(each.table->content) == nullptr) continue;
+      for (const Object* trigger : triggers_of(now, index)) {
+        if (plan_.step("trigger", trigger->name) == nullptr) each.triggers.push_back(trigger);
+        each.sources.insert(trigger->owner);
+      }
+      for (const Object* trigger : triggers_of(before, index)) {
+        if (plan_.step("trigger", trigger->name) == nullptr) continue;
+        each.triggers.push_back(trigger);
+        each.sources.insert(trigger->owner);
+        if (!after.has(*trigger)) each.with_restored_trigger.insert(trigger->owner);
+      }
+      for (const Object& table : state->objects()) {
+        if (is_external(*each.table) && table.is_table() &&
+            reads(*state, sql::quoted_name(each.table->content), table.owner)) {
+          each.sources.insert(table.owner);
+        }
+      }
+      bool is_concerned =
+          each.is_created || !each.with_restored_trigger.empty() ||
+          (plan_.written.all.contains(index.owner) && plan_.selection.has(index.owner));
+      for (const Change& change : plan_.changes) {
+        if (!each.sources.contains(to_lower(change.table.name))) continue;
+        is_concerned = true;
+        each.misses_rows |= is_missed(change, each);
+      }
+      if (is_concerned) all.push_back(std::move(each));
+    }
+  }
+  return all;
+}
+
+bool IndexProofs::is_missed(const Change& change, const Concerned& each) const {
+  const std::string& name = each.index->owner;
+  // Only the application knows what else an index should hold that keeps its own text.
+  if (!is_external(*each.table)) {
+    return !plan_.followed_indexes.contains(name) && !plan_.written.all.contains(name);
+  }
+  if (change.kind == Change::Kind::kDrop) return false;  // its kFill decides
+  if (change.kind != Change::Kind::kRows) return !change.keeps_rows;
+  const auto lacks_trigger = [&](const char* event) {
+    const auto fires = [&](const Object* trigger) {
+      return trigger->owner == to_lower(change.table.name) &&
+             TriggerText(*trigger).event() == event;
+    };
+    return !plan_.followed_indexes.contains(name) ||
+           std::ranges::none_of(triggers_of(plan_.states.now, *each.index), fires);
+  };
+  // Without a list of columns, FTS4 has those of its content.
+  Columns indexed = change.table.visible();
+  std::erase_if(indexed, [&](std::size_t i) {
+    const std::string& column = change.table.columns[i].name;
+    return equal_ignoring_case(each.table->content, change.table.name) &&
+           !mentions(each.index->sql, column) &&
+           !plan_.states.now.compiles(
+               fmt::format("SELECT f.{} FROM {} f", sql::quoted_name(column), in_main(name)));
+  });
+  const bool reverts_text =
+      change.reverts_any(indexed) || (change.reverts > 0 && change.table.is_any_generated(indexed));
+  return (change.restores > 0 && lacks_trigger("insert")) ||
+         (change.removes > 0 && lacks_trigger("delete")) ||
+         (reverts_text && lacks_trigger("update"));
+}
+
+bool IndexProofs::is_reversed(const Concerned& each, const Rules& rules) const {
+  const std::string& name = each.index->owner;
+  if (each.is_created) return !is_external(*each.table);
+  if (plan_.followed_indexes.contains(name) || !plan_.written.all.contains(name)) return true;
+  if (!each.table->has_rows() || !plan_.states.after.has(*each.index) || !plan_.selection.has(name))
+    return false;
+  // It is staged like a table, so it would get back the text of rows that stay as they are.
+  const auto has_conflict = [&](const std::string& source) {
+    const Change* rows = plan_.incoming(source);
+    return plan_.leaves_out(source) ||
+           (rows != nullptr && plan_.states.now.number("SELECT " + rules.allow_all_of(*rows)) == 0);
+  };
+  return plan_.incoming(name) == nullptr || std::ranges::none_of(each.sources, has_conflict);
+}
+
+bool IndexProofs::may_rebuild(const Concerned& each) const {
+  if (!is_external(*each.table)) return false;
+  // Such triggers leave nothing out, and add nothing. So any other term is outdated, as it is after
+  // a REPLACE, which fires no trigger for the row that it deletes.
+  const bool is_plain = std::ranges::all_of(each.triggers, [&each](const Object* trigger) {
+    return TriggerText(*trigger).only_copies_to(each.index->owner);
+  });
+  const auto holds = [&](State& state) {
+    return holds_its_content(state, *each.index, plan_.prefix, is_plain);
+  };
+  const auto& [before, after, now] = plan_.states;
+  if (before.has(*each.index) ? !holds(before) : !is_plain) return false;
+  // A later row may be the first that it leaves out, unless only the lost triggers explain that.
+  if (each.is_created) return is_plain || !has_later_write(each.sources);
+  return (is_plain && !each.with_restored_trigger.empty() &&
+          !has_later_write({each.index->owner})) ||
+         holds(now);
+}
+
+bool IndexProofs::has_later_write(const Names& tables) const {
+  return std::ranges::any_of(
+      tables, [this](const auto& each) { return has_gap_ || later_.contains(each); });
+}
+
+bool IndexProofs::needs_later_writes() const {
+  return std::ranges::any_of(concerned_indexes(), [](const Concerned& each) {
+    return each.is_created || each.misses_rows || !each.with_restored_trigger.empty();
+  });
+}
+
+bool IndexProofs::decide(const Rules& rules) {
+  Names dropped;
+  for (const Concerned& each : concerned_indexes()) {
+    const Object& index = *each.index;
+    Names unchanged = each.with_restored_trigger;
+    if (each.misses_rows && !each.is_created) unchanged.insert(index.owner);
+    if (is_reversed(each, rules) && !has_later_write(unchanged)) {
+      unchanged_.merge(unchanged);
+      continue;
+    }
+    plan_.followed_indexes.erase(index.owner);
+    if (may_rebuild(each)) {
+      plan_.rebuilt_indexes.push_back(index.name);
+      continue;
+    }
+    const Change* staged = each.is_created ? nullptr : plan_.incoming(index.name);
+    plan_.skipped.push_back(
+        {{index.name, "index " + index.name,
+          fmt::format(
+              "its triggers cannot bring this full-text index up to date{}. After skip, "
+              "update it yourself",
+              is_external(*each.table) ? ", and a rebuild could add text that it leaves out" : "")},
+         staged != nullptr ? staged->rows() : 0});
+    if (staged != nullptr) dropped.insert(index.owner);
+  }
+  // Only now, because `rules` refers to the changes.
+  for (auto each = plan_.changes.begin(); each != plan_.changes.end();)
+    each = dropped.contains(to_lower(each->table.name)) ? plan_.drop(each) : std::next(each);
+  return !dropped.empty();
+}
+
+}  // namespace rqlite::undo
