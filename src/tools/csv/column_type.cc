@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <string>
 
+#include "common/base/text.h"
+
 namespace rqlite::csv {
 namespace {
 
@@ -24,8 +26,14 @@ bool survives_as_real(std::string_view text) {
   const double number = std::strtod(std::string(text).c_str(), nullptr);
   const std::size_t point = text.find('.');
   const std::size_t decimals = point == std::string_view::npos ? 0 : text.size() - point - 1;
+  // Spreadsheets write 1.50E-05. A code such as 12E3 has another form.
+  const std::size_t exponent = text.find_first_of("eE");
+  const std::size_t digits = point < exponent ? exponent - point - 1 : 0;
   return std::isfinite(number) &&
-         (fmt::format("{}", number) == text || fmt::format("{:.{}f}", number, decimals) == text);
+         (fmt::format("{}", number) == text ||
+          (exponent == std::string_view::npos
+               ? fmt::format("{:.{}f}", number, decimals) == text
+               : equal_ignoring_case(fmt::format("{:.{}e}", number, digits), text)));
 }
 
 }  // namespace

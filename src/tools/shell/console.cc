@@ -58,11 +58,12 @@ output::TextSink& Console::results() {
   return terminal_or_pipe_;
 }
 
-void Console::write_rows(const std::function<void(output::TextSink&)>& write) {
-  const terminal::ScreenSize screen = terminal::screen_size();
+void Console::write_rows(const std::function<void(output::TextSink&)>& write, bool may_wrap) {
+  terminal::ScreenSize screen = terminal::screen_size();
   if (!results_are_for_terminal() || pager_.empty() || screen.lines == 0 || screen.columns == 0) {
     return write(results());
   }
+  if (may_wrap) screen.columns = SIZE_MAX;
   output::PagedSink pages(out_, screen, [this] { return terminal::Pager::start(pager_); });
   Escaping printable(pages, true);
   write(printable);

@@ -53,8 +53,8 @@ class Console {
 
   [[nodiscard]] output::TextSink& results();
   // Calls `write` with a sink for the rows of a result. Rows that do not fit the screen go through
-  // the pager.
-  void write_rows(const std::function<void(output::TextSink&)>& write);
+  // the pager; if lines `may_wrap`, only their number counts.
+  void write_rows(const std::function<void(output::TextSink&)>& write, bool may_wrap = false);
   // The command of the pager; empty: none.
   void set_pager(std::string command) { pager_ = std::move(command); }
   [[nodiscard]] const std::string& pager() const { return pager_; }

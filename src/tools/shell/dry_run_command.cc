@@ -81,7 +81,8 @@ Status dry_run(Session& session, const std::string& argument) {
   if (session.script().is_in_transaction()) {
     return invalid("a dry run cannot see the open transaction: run it before or after");
   }
-  Result<curl::Response> response = session.request_any(session.script().dry_run_of(*statements));
+  Result<curl::Response> response =
+      session.request_any(session.script().client().dry_run_of(*statements));
   // With kUnknown, the shell would warn that the node may still execute the request.
   if (!response.ok()) return {Code::kFailed, response.error().text()};
   if (response->status == kNoSuchRoute) {

@@ -186,6 +186,10 @@ Status restore_from(Session& session, const std::string& argument) {
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
   const Result<JsonDocument> state = state_of_node(session);
   if (!state.ok()) return state.error();
+  session.script()
+      .client()
+      .own_writes()
+      .clear();  // none of them is the last, and a load has no index
   terminal::ProgressBar progress("sending");
   Result<curl::Response> response = session.request_any(
       {.method = "POST",

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -195,6 +196,7 @@ Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& ar
   if (!done.ok()) return undo_in_doubt(done.error());
   session.settings().previewed_last.clear();
   const std::string write = text_of((*done)["write"]);
+  if (const auto index = to_number(write)) session.script().client().own_writes().insert(*index);
   session.console().write_line(
       fmt::format("{}. Rows changed: {}. Conflicts skipped: {}.",
                   write.empty() ? "There was nothing to undo" : "Undone by write " + write,
@@ -211,19 +213,41 @@ std::string with_fixed_time(const std::string& when) {
   return fmt::format("{:%F %T}.{:03}", fmt::gmtime(time.count() / 1000), time.count() % 1000);
 }
 
-// Shows the newest write in the list, and returns its name.
+std::uint64_t index_of_write(std::string_view write) {
+  return to_number(write.substr(0, write.find('.'))).value_or(0);
+}
+
+// Shows the shell's own last write, and returns its name. With --user, or if the shell has not
+// written, that is the newest in the list.
 Result<std::string> find_last_write(Session& session, const HistoryArguments& arguments) {
   HistoryArguments filter{kListOptions, {}, arguments.options};
   filter.options.erase("--table");  // it selects a part of the write
-  HistoryJob job = filter.job("db/history?limit=1");
-  if (!filter.has("--user")) add_to_query(job.request.url, "nojobs");
-  const Result<JsonDocument> page =
-      history_object(run_job(session.node(), std::move(job)), "writes");
-  if (!page.ok()) return page.error();
-  if ((*page)["writes"].elements().empty()) return invalid("history has no such write");
-  std::string write = text_of((*page)["writes"].elements().front()["write"]);
+  std::set<std::uint64_t> own;
+  if (!filter.has("--user")) own = session.script().client().own_writes();
+  const bool has_written = !own.empty();
+  Result<JsonDocument> page = invalid("not asked yet");
+  std::string write;
+  // The list leaves out the requests that have changed nothing.
+  do {
+    HistoryJob job = filter.job("db/history?limit=1");
+    if (!filter.has("--user")) add_to_query(job.request.url, "nojobs");
+    if (has_written) add_to_query(job.request.url, fmt::format("from={}", *own.rbegin()));
+    page = history_object(run_job(session.node(), std::move(job)), "writes");
+    if (!page.ok()) return page.error();
+    const std::vector<JsonView> found = (*page)["writes"].elements();
+    write = found.empty() ? "" : text_of(found.front()["write"]);
+    own.erase(own.upper_bound(index_of_write(write)), own.end());
+  } while (!own.empty() && !own.contains(index_of_write(write)));
+  if (has_written && own.empty()) {
+    // A DELETE that matched no row must not make the shell undo another client's write unseen.
+    if (arguments.has("--confirm"))
+      return invalid("this shell has changed nothing: name the write");
+    session.script().client().own_writes().clear();
+    return find_last_write(session, arguments);
+  }
+  if (write.empty()) return invalid("history has no such write");
   const auto missing = to_number(text_of((*page)["complete_after"]));
-  if (missing > to_number(write.substr(0, write.find('.')))) {
+  if (missing > index_of_write(write)) {
     return invalid("this history lacks the last writes: ask another member with --noleader");
   }
   std::string& previewed = session.settings().previewed_last;
@@ -250,7 +274,8 @@ Status list_history(Session& session, const std::string& argument) {
   if (!page.ok()) return page.error();
   if (session.settings().style.mode == output::Mode::kColumn) {
     session.console().write_rows(
-        [&](output::TextSink& out) { out.write(writes_text(*page, arguments.has("--full"))); });
+        [&](output::TextSink& out) { out.write(writes_text(*page, arguments.has("--full"))); },
+        /*may_wrap=*/true);
   } else {
     session.show(WritesTable(*page).result());
   }

@@ -135,9 +135,8 @@ class Planner {
   [[nodiscard]] bool has_row() const { return header_.row < survey_.first_rows.size(); }
 
   [[nodiscard]] Status check_arguments() const {
-    if (arguments_.infers_types &&
-        (!table_.empty() || arguments_.decimal_separator || arguments_.date_order)) {
-      return invalid("--infer-types is only for a new table, and without --decimal and --dates");
+    if (arguments_.infers_types && (!table_.empty() || arguments_.date_order)) {
+      return invalid("--infer-types is only for a new table, and without --dates");
     }
     // The script may have meant its .separator only for results.
     if (!arguments_.has_session_separator || !has_row()) return {};
@@ -188,7 +187,7 @@ class Planner {
   }
 
   Status create_columns(bool has_header) {
-    if (arguments_.decimal_separator || arguments_.date_order) {
+    if ((arguments_.decimal_separator && !arguments_.infers_types) || arguments_.date_order) {
       return invalid(
           "a new table keeps all values as text. For --decimal and --dates, create it "
           "first, with columns of the types REAL and DATE");

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdlib>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "common/base/json_text.h"
@@ -132,6 +133,10 @@ Status Importer::choose_types() {
   });
   const bool infers = arguments_.infers_types;
   std::vector<csv::ColumnType> types(plan_.targets.size());
+  // For each column, the first number that --decimal would read otherwise.
+  std::map<std::size_t, std::string> unclear;
+  bool has_commas = false;
+  std::string number;
   csv::Row row;
   // For advice, the first rows are enough.
   for (std::uint64_t n = 0; infers || n < plan_.first_row + csv::TableFile::kFirstRows; n++) {
@@ -141,11 +146,29 @@ Status Importer::choose_types() {
     if (n < plan_.first_row || (row.is_blank() && plan_.fields > 1)) continue;
     for (std::size_t i = 0; i < types.size(); i++) {
       const auto text = values_->read(row, plan_.targets[i].field, csv::ValueKind::kAny).text;
-      if (text && (infers || !text->empty())) types[i].add(*text);
+      if (!text || (!infers && text->empty())) continue;
+      const std::optional<char> decimal = arguments_.decimal_separator;
+      // A sign such as that of +49 is a part of the value.
+      const bool is_read =
+          decimal && !text->starts_with('+') && csv::read_number(*text, *decimal, number);
+      types[i].add(is_read ? number : *text);
+      if (decimal || text->find_first_of(".,") == std::string_view::npos) continue;
+      if (!csv::read_number(*text, ',', number) &&
+          (text->find(',') == std::string_view::npos || !csv::read_number(*text, '.', number)))
+        continue;
+      has_commas |= text->find(',') != std::string_view::npos;
+      if (unclear.contains(i)) continue;
+      unclear[i] = fmt::format("\"{}\" in line {}{}", *text, row.line,
+                               advice_on_text(*text, csv::ValueKind::kNumber));
     }
   }
   if (infers) {
-    for (std::size_t i = 0; i < types.size(); i++) plan_.targets[i].column.type = types[i].name();
+    for (std::size_t i = 0; i < types.size(); i++) {
+      ImportPlan::Target& target = plan_.targets[i];
+      target.column.type = types[i].name();
+      target.kind = target.column.kind();
+      if (has_commas && unclear.contains(i)) say_line(target.column.name + " has " + unclear[i]);
+    }
     if (!arguments_.is_dry_run) say_line("the table is new: " + table_definition());
   } else if (std::ranges::any_of(types, &csv::ColumnType::is_numeric)) {
     session_.console().advise(
@@ -188,6 +211,7 @@ Status Importer::send_rows() {
     const Result<bool> has_rows = fill(rows, filling);
     sender.finish();
     if (response) {
+      session_.script().client().note_write(*response);
       RETURN_IF_ERROR(take_outcome(sent, *std::exchange(response, std::nullopt)));
       rows_done_ = rows_read;
     }
@@ -197,8 +221,9 @@ Status Importer::send_rows() {
     if (session_.is_interrupted()) return {Code::kFailed, "interrupted"};
     std::swap(filling, sent);
     filling.clear();
-    sender.post(
-        [&] { response = session_.node().send(session_.script().request_for(sent.take_body())); });
+    sender.post([&] {
+      response = session_.node().send(session_.script().client().request_for(sent.take_body()));
+    });
   }
 }
 

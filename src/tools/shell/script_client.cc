@@ -33,6 +33,15 @@ Result<output::SqlResponse> parse_results(Result<curl::Response> response) {
   return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
 }
 
+// 0 if there is none. No string in the JSON can have these quotes.
+std::uint64_t raft_index_of(const Result<curl::Response>& response) {
+  constexpr std::string_view kName = R"(,"raft_index":)";
+  const std::size_t at = response.ok() ? response->body.rfind(kName) : std::string::npos;
+  if (at == std::string::npos) return 0;
+  const std::string_view rest = std::string_view(response->body).substr(at + kName.size());
+  return to_number(rest.substr(0, rest.find_first_of(",}"))).value_or(0);
+}
+
 }  // namespace
 
 Status refusal(const curl::Response& response) {
@@ -50,8 +59,14 @@ Result<output::SqlResponse> results_in(Result<curl::Response> response) {
   return parsed;
 }
 
+void ScriptClient::note_write(const Result<curl::Response>& response) {
+  constexpr std::size_t kKeptMax = 1000;
+  if (const std::uint64_t index = raft_index_of(response); index != 0) own_writes_.insert(index);
+  if (own_writes_.size() > kKeptMax) own_writes_.erase(own_writes_.begin());
+}
+
 curl::Request ScriptClient::request_to(std::string url, const Texts& texts) const {
-  add_to_query(url, "verbatim=");
+  add_to_query(url, "verbatim=&raft_index=");
   if (settings_.timer) add_to_query(url, "timings=");
   // Only as lists of bytes can BLOBs be told from texts.
   if (settings_.style.mode == output::Mode::kInsert ||
@@ -68,11 +83,12 @@ curl::Request ScriptClient::request_to(std::string url, const Texts& texts) cons
 }
 
 curl::Request ScriptClient::request_for(Bytes statements) const {
-  if (!has_state()) return {.method = "POST", .url = "db/execute", .body = std::move(statements)};
+  if (!has_state())
+    return {.method = "POST", .url = "db/execute?raft_index=", .body = std::move(statements)};
   Bytes body = "[";
   append_json_string(body, session_);
   body.append(",").append(statements, 1);
-  return {.method = "POST", .url = "db/script?session=&last=", .body = std::move(body)};
+  return {.method = "POST", .url = "db/script?session=&last=&raft_index=", .body = std::move(body)};
 }
 
 curl::Request ScriptClient::dry_run_of(Texts statements) const {
@@ -102,7 +118,9 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Mode mode) {
   std::string url =
       mode == Mode::kOneByOne ? "db/script?session=&bail=" : "db/script?session=&atomic=";
   if (mode == Mode::kAtomicAndLast) url += "&last=";
-  Response response = parse_results(send_with_session(url, statements));
+  Result<curl::Response> sent = send_with_session(url, statements);
+  note_write(sent);
+  Response response = parse_results(std::move(sent));
   const bool has_failed_whole = response.ok() && !response->error.empty() && !response->is_undone;
   if (has_failed_whole) return Status(Code::kFailed, response->error);
   return keep_session(std::move(response));
@@ -152,8 +170,9 @@ Status ScriptClient::begin() {
   // An earlier release would ignore the parameters, and take the session for a statement.
   RETURN_IF_ERROR(ask({"SELECT 1"}).status());
   if (!why_no_sessions_.empty()) return invalid(why_no_sessions_);
-  const Response response =
-      results_in(send_with_session("db/transaction?session=&interactive=", {}));
+  Result<curl::Response> sent = send_with_session("db/transaction?session=&interactive=", {});
+  view_index_ = raft_index_of(sent);
+  const Response response = results_in(std::move(sent));
   if (response.ok()) transaction_ = response->transaction;
   return response.status();
 }
@@ -174,6 +193,10 @@ ScriptClient::Response ScriptClient::call(const std::string& action, std::string
                                     : statement.empty() ? node_.send(std::move(request))
                                                         : node_.send_once(std::move(request));
   if (!response.ok()) return response.error();
+  // A commit without changes has the index of its view, which is another client's write.
+  const bool is_new = raft_index_of(response) != view_index_;
+  view_index_ = raft_index_of(response);
+  if (action == "/commit" && is_new) note_write(response);
   const int status = response->status;
   const bool tells_state = status == kStatusOk || status == kStatusNotFound ||
                            status == kStatusConflict || status == kStatusNotCommitted;
@@ -217,6 +240,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
   Result<curl::Response> response = node_.send_statements(request_to(url, statements));
+  note_write(response);
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
     Response read = results_in(
         node_.send(request_to(is_transaction ? "db/query?transaction=" : "db/query", statements)));

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -71,6 +72,12 @@ class ScriptClient {
   // Runs statements by the routes of rqlite, without the session: one, or a transaction.
   Response run_plainly(const Texts& statements, bool is_transaction);
 
+  // The Raft indexes of the newest requests that this shell has had stored. Some may have changed
+  // nothing.
+  [[nodiscard]] std::set<std::uint64_t>& own_writes() { return own_writes_; }
+  // For the response to a request_for().
+  void note_write(const Result<curl::Response>& response);
+
   // Whether the session has temporary objects, or settings other than that for foreign keys.
   [[nodiscard]] bool has_setup() const { return session_.find('\n') != std::string::npos; }
   // The SQL that restores them.
@@ -94,7 +101,9 @@ class ScriptClient {
   const Settings& settings_;
   std::string session_;  // as in command/session.h
   std::string transaction_;
+  std::uint64_t view_index_ = 0;  // of the state that the transaction reads
   std::string why_no_sessions_;
+  std::set<std::uint64_t> own_writes_;
 };
 
 // The error for a response with this status: "server responded with 503 Service Unavailable: …".

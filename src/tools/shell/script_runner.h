@@ -95,18 +95,8 @@ class ScriptRunner {
   void resume();
 
   [[nodiscard]] bool is_in_transaction() const { return nesting_.is_open(); }
-  // A request that runs the JSON list `statements` with the script's settings.
-  [[nodiscard]] curl::Request request_for(Bytes statements) const {
-    return client_.request_for(std::move(statements));
-  }
-  // The same for a dry run of `statements`, which ends at the first error.
-  [[nodiscard]] curl::Request dry_run_of(const ScriptClient::Texts& statements) const {
-    return client_.dry_run_of(statements);
-  }
-  // A request for a live query, which has no session.
-  [[nodiscard]] curl::Request watch_of(const ScriptClient::Texts& queries) const {
-    return client_.watch_of(queries);
-  }
+  // For commands that send requests of their own, with the script's session.
+  [[nodiscard]] ScriptClient& client() { return client_; }
   // The SQL that makes the script's temporary tables again, if a failure has kept it from ending as
   // written; otherwise empty. They may have the only copy of rows.
   [[nodiscard]] std::string_view abandoned_tables() const;

@@ -165,7 +165,7 @@ Status watch_query(Session& session, const std::string& argument) {
   // A pager would hold back all later results.
   std::string pager = console.pager();
   console.set_pager("");
-  Status status = LiveQuery(session, session.script().watch_of(*statements)).run();
+  Status status = LiveQuery(session, session.script().client().watch_of(*statements)).run();
   console.set_pager(std::move(pager));
   // The terminal has echoed ^C.
   if (session.is_interrupted() && console.is_terminal()) console.write("\n");

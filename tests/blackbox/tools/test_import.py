@@ -65,6 +65,15 @@ def test_import_infers_types_from_all_rows(script, tmp_path):
     assert "only for a new table" in imported(script, tmp_path, content, "--infer-types FILE new")
 
 
+def test_inferred_types_name_numbers_with_commas_and_take_decimal(script, tmp_path):
+    content = "phone;price;pieces\n+49 30;0,15;2.500\n+1 555;1.249,90;4\n"
+    said = imported(script, tmp_path, content, "--infer-types FILE guessed")
+    assert 'pieces has "2.500" in line 2; --decimal , reads it as 2500' in said
+    imported(script, tmp_path, content, "--infer-types --decimal , FILE told")
+    assert script.node.client.rows("SELECT * FROM told") == [["+49 30", 0.15, 2500], ["+1 555", 1249.9, 4]]
+    assert "--decimal" not in imported(script, tmp_path, "a\n2.500\n0.125\n", "--infer-types FILE plain")
+
+
 def test_import_into_existing_table_reports_bad_rows(script, tmp_path):
     assert imported(script, tmp_path, "3,a\n4,b,c\n5\n1,x\n", "FILE foo") == (
         "FILE:2: expected 2 columns but found 3 - extras ignored\n"

@@ -111,6 +111,26 @@ def test_undo_last_and_a_second_undo(node):
     assert (status, names(node)) == (1, []) and "the last one is now" in output
 
 
+@pytest.mark.parametrize("lines, is_undone", [
+    (["DELETE FROM foo;", "SELECT 1;", "DELETE FROM foo WHERE 0;"], True),
+    (["BEGIN;", "DELETE FROM foo;", "COMMIT;"], True),
+    (["DELETE FROM foo WHERE 0;"], False)])
+def test_undo_last_never_takes_another_clients_write_for_its_own(node, tmp_path, lines, is_undone):
+    write(node, "CREATE TABLE readings(v)")
+    terminal = Terminal("-p", node.port, home=tmp_path)
+    for line in lines:
+        terminal.wait_for("> ")
+        terminal.type(line + "\r")
+    terminal.type("SELECT 'do' || 'ne';\r")
+    terminal.wait_for("done")
+    write(node, "INSERT INTO readings VALUES(21)")
+    # Its commit has the index of that insert.
+    terminal.type("BEGIN;\rSELECT 1;\rCOMMIT;\r.undo last --confirm\r")
+    terminal.wait_for("Undone by write" if is_undone else "this shell has changed nothing")
+    leave(terminal)
+    assert (names(node), node.client.column("SELECT v FROM readings")) == (["fiona", None], [21])
+
+
 def test_a_relative_time_stays_fixed(node):
     assert re.match(r"at \d{4}-", commands(node, ".at 0s", ".at")[1])
 
@@ -155,6 +175,17 @@ def test_terminal_gets_escapes_and_the_next_page(node, tmp_path):
     terminal.wait_for(f"at {last}> ")
     terminal.type("SELECT name FROM foo\r")
     assert r"\x1b[2J\x07" in terminal.wait_for(f"\nat {last}> ")
+    leave(terminal)
+
+
+def test_short_list_with_long_lines_opens_no_pager(node, tmp_path):
+    write(node, f"UPDATE foo SET name = '{'x' * 90}'")
+    terminal = Terminal("-p", node.port, home=tmp_path, PAGER="sed s/^/paged:/")
+    terminal.resize(24, 80)
+    terminal.wait_for(f"{node.address}> ")
+    terminal.type(".history --limit 1\r")
+    shown = terminal.wait_for("For older writes")
+    assert "UPDATE foo" in shown and "paged:" not in shown
     leave(terminal)
 
 

@@ -42,7 +42,7 @@ TEST_F(SessionTest, ALineIsSentAsItIs) {
   EXPECT_EQ(run(" INSERT INTO t VALUES('\"é') ; ", 200, R"({"results":[{"rows_affected":2}]})"),
             "2 rows affected\n");
   EXPECT_THAT(sender_.take_requests(),
-              ElementsAre("POST http://a:1/db/script?session=&bail=&verbatim= "
+              ElementsAre("POST http://a:1/db/script?session=&bail=&verbatim=&raft_index= "
                           "[\"\",\"INSERT INTO t VALUES('\\\"é') ;\"]"));
   EXPECT_FALSE(session_.has_failed());
 }
@@ -76,11 +76,12 @@ TEST_F(SessionTest, SettingsChangeTheRequest) {
   run(".tables", 200, R"({"results":[{}]})");
   EXPECT_THAT(
       sender_.take_requests(),
-      ElementsAre("POST http://a:1/db/execute?verbatim=&timings= [\"VACUUM\"]",
-                  "POST http://a:1/db/script?session=&bail=&verbatim=&timings=&blob_array= "
-                  "[\"\",\"SELECT 1\"]",
-                  "GET http://a:1/db/query?level=strong&q=SELECT%20name%20FROM%20sqlite_master%20"
-                  "WHERE%20type%20%3D%20%27table%27%20ORDER%20BY%20name&timings=&blob_array= "));
+      ElementsAre(
+          "POST http://a:1/db/execute?verbatim=&raft_index=&timings= [\"VACUUM\"]",
+          "POST http://a:1/db/script?session=&bail=&verbatim=&raft_index=&timings=&blob_array= "
+          "[\"\",\"SELECT 1\"]",
+          "GET http://a:1/db/query?level=strong&q=SELECT%20name%20FROM%20sqlite_master%20"
+          "WHERE%20type%20%3D%20%27table%27%20ORDER%20BY%20name&timings=&blob_array= "));
 }
 
 TEST_F(SessionTest, DropTableLooksAheadOnce) {
@@ -314,9 +315,10 @@ TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {
   EXPECT_EQ(run("DELETE FROM t", 200, R"({"results":[{"rows_affected":1}]})"), "1 row affected\n");
   run("BEGIN; DELETE FROM a; ROLLBACK");
   run("BEGIN; DELETE FROM b; COMMIT", 200, R"({"results":[{}]})");
-  EXPECT_THAT(sender_.take_requests(),
-              ElementsAre(HasSubstr("db/script"), HasSubstr("db/request"),
-                          EndsWith(R"(db/execute?transaction=&verbatim= ["DELETE FROM b;"])")));
+  EXPECT_THAT(
+      sender_.take_requests(),
+      ElementsAre(HasSubstr("db/script"), HasSubstr("db/request"),
+                  EndsWith(R"(db/execute?transaction=&verbatim=&raft_index= ["DELETE FROM b;"])")));
   EXPECT_FALSE(session_.run("CREATE TEMP TABLE k AS SELECT * FROM t; DROP TABLE t"));
   EXPECT_THAT(out_.take(), HasSubstr("level 4"));
   EXPECT_THAT(sender_.take_requests(), ElementsAre());
