@@ -2802,6 +2802,7 @@ components:
               sql: {type: string}
               kind: {type: string}
               seconds: {type: number}
+              total_seconds: {type: number}
               runs: {type: integer}
               ended_seconds_ago: {type: number}
         applying:

@@ -175,6 +175,7 @@ JsonTree Activity::report(const replica::Store::Applying& applying) {
     tree["sql"] = each.sql;
     tree["kind"] = each.kind;
     tree["seconds"] = seconds(each.took);
+    tree["total_seconds"] = seconds(each.total);
     tree["runs"] = std::max<std::uint64_t>(each.runs, 1);
     tree["ended_seconds_ago"] = seconds(now - each.last);
   }

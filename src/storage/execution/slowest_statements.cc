@@ -12,7 +12,8 @@ SlowestStatements& SlowestStatements::of_process() {
 std::vector<SlowestStatements::Entry> SlowestStatements::entries(TimePoint now) {
   MutexLock lock(mutex_);
   forget_old(now);
-  return entries_;
+  const auto listed = static_cast<std::ptrdiff_t>(std::min(entries_.size(), kEntriesMax));
+  return {entries_.begin(), entries_.begin() + listed};
 }
 
 void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, TimePoint now,
@@ -22,17 +23,19 @@ void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, Ti
   forget_old(now);
   auto entry = std::ranges::find(entries_, sql, &Entry::sql);
   if (entry == entries_.end()) {
-    if (entries_.size() == kEntriesMax) {
-      if (took <= entries_.back().took) return;
-      entries_.pop_back();
+    if (entries_.size() == kKeptEntriesMax) {
+      // Of those that are not listed, the one that has not run for longest gives way.
+      entries_.erase(std::ranges::min_element(entries_.begin() + kEntriesMax, entries_.end(), {},
+                                              &Entry::last));
     }
-    entry = entries_.insert(entries_.end(), {kind, std::string(sql), took, 0, now});
+    entry = entries_.insert(entries_.end(), {kind, std::string(sql), took, {}, 0, now});
   }
+  entry->total += took;
   entry->took = std::max(entry->took, took);
   if (attempts == nullptr) entry->runs++;
   if (attempts != nullptr) attempts->push_back(std::hash<BytesView>()(sql));
   entry->last = now;
-  std::ranges::sort(entries_, std::ranges::greater(), &Entry::took);
+  std::ranges::sort(entries_, std::ranges::greater(), &Entry::total);
 }
 
 void SlowestStatements::count(const Attempts& attempts) {

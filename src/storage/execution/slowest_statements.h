@@ -13,10 +13,12 @@
 
 namespace rqlite::execution {
 
-// The statements that took longest of late, each text once. Thread-safe.
+// The statements that took most time of late, each text once. Thread-safe.
 class SlowestStatements {
  public:
   static constexpr std::size_t kEntriesMax = 20;
+  // More are kept, so that a frequent statement can add up its runs before it is listed.
+  static constexpr std::size_t kKeptEntriesMax = 200;
   static constexpr std::size_t kSqlBytesMax = 4096;  // of longer texts, only the start is kept
   static constexpr std::chrono::hours kKept{1};
   // Shorter runs are not worth a lock.
@@ -26,6 +28,7 @@ class SlowestStatements {
     std::string_view kind;  // "read" or "write"
     std::string sql;
     Nanos took;          // the longest run
+    Nanos total;         // all runs and attempts that were not too short
     std::uint64_t runs;  // that were not too short; 0: there were only attempts
     TimePoint last;      // the end of the last one
   };
@@ -43,7 +46,7 @@ class SlowestStatements {
   }
   void count(const Attempts& attempts) EXCLUDES(mutex_);
 
-  // The slowest first.
+  // By their total time, the longest first.
   [[nodiscard]] std::vector<Entry> entries(TimePoint now) EXCLUDES(mutex_);
 
  private:
@@ -52,7 +55,7 @@ class SlowestStatements {
   void forget_old(TimePoint now) REQUIRES(mutex_);
 
   Mutex mutex_;
-  std::vector<Entry> entries_ GUARDED_BY(mutex_);  // the slowest first
+  std::vector<Entry> entries_ GUARDED_BY(mutex_);  // in that order
 };
 
 }  // namespace rqlite::execution

@@ -51,6 +51,15 @@ TEST_F(SlowestStatementsTest, FullListDropsTheFastest) {
   EXPECT_EQ(texts().back(), "11");
 }
 
+TEST_F(SlowestStatementsTest, FrequentStatementOvertakesSlowerOnesThatRanOnce) {
+  TimePoint now = kNow;
+  for (int i = 0; i < 1000; i++) {
+    statements_.note("read", std::to_string(i), 500ms, now += 1s);
+    if (i > 300 && i % 10 == 0) statements_.note("read", "frequent", 20ms, now);
+  }
+  EXPECT_EQ(texts(now).front(), "frequent");
+}
+
 TEST_F(SlowestStatementsTest, OldRunsAreForgotten) {
   statements_.note("read", "old", 1s, kNow);
   statements_.note("read", "new", 20ms, kNow + 59min);

@@ -62,8 +62,8 @@ async function refresh() {
     `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, each.stop ? stopButton(each.stop) : "")]);
   show(byId("running"), [...writes, ...others], "No request runs on this node.");
   show(byId("slowest"), slowest.map((each) => [`slow ${each.sql}`,
-    `${time(each.seconds)}, ${each.kind}, ${count(each.runs, "slow run")}, the last one ` +
-    `${time(each.ended_seconds_ago)} ago`, () => makeItem(each.sql)]),
+    `${time(each.seconds)}, ${each.kind}, ${count(each.runs, "slow run")}, ` +
+    `${time(each.total_seconds)} in all, the last one ${time(each.ended_seconds_ago)} ago`, () => makeItem(each.sql)]),
        "No statement took longer than 10 ms in the last hour.");
 }
 
