@@ -30,7 +30,7 @@ def test_filter_is_converted_into_what_the_column_holds_or_refused(data):
     grid = data(f"""CREATE TABLE t(n INTEGER PRIMARY KEY, {", ".join(kinds)}); INSERT INTO t
         WITH v(n, d) AS (VALUES(1, '{old}'), (2, '{new}'))
         SELECT n, {", ".join(kinds.values())} FROM v""", "t")
-    assert grid.column(3) == [f"{old}:00", f"{new}:00"]
+    assert grid.column(3) == [f"1556704800000 {old}:00", f"1777629600000 {new}:00"]
     for *condition, ids in (
             *((name, "<", "2019-05-01 11:00", "1")
               for name in "seconds createdAt nanos day plain iso".split()),
@@ -79,15 +79,44 @@ def test_filter_follows_the_spelling_of_the_column(data):
 def test_filter_refuses_what_it_cannot_convert(data):
     grid = data("""CREATE TABLE t(go, local, ok BOOLEAN);
         INSERT INTO t VALUES('2026-05-01 12:00:00 +0000 UTC', '2026-01-01 12:00:00+01:00', 'Y')""", "t")
-    for condition in (("go", "<", "5/2/2026"), ("ok", "≠", "true"), ("local", "≠", "2026-07-01 12:00+02:00")):
+    for condition in (("go", "<", "5/2/2026"), ("ok", "≠", "true"), ("local", "≠", "2026-07-01 12:00")):
         grid.filter(*condition)
         assert "single quotes" in grid.trouble(), condition
+
+
+def test_filter_compares_times_whatever_their_form(data):
+    grid = data("""CREATE TABLE t(n INTEGER PRIMARY KEY, at TEXT); INSERT INTO t(at) VALUES
+        ('2026-05-01T08:00:00.000Z'), (''), (NULL), ('2026-05-01 23:00:00'), ('2026-05-02 01:00+14:00'),
+        ('2026-05-01 12:00:00 UTC'), ('unknown')""", "t")
+    for operator, ids in ("<", "15"), ("≥", "46"), ("=", "6"), ("≠", "123457"):
+        grid.filter("at", operator, "2026-05-01 12:00")
+        assert (grid.trouble(), grid.column(1)) == ("", list(ids)), operator
+        grid.click("×")
+
+
+def test_ids_and_durations_get_no_date(data):
+    grid = data("""CREATE TABLE t(created_by, response_time_ns, time_ns);
+        INSERT INTO t VALUES(712345678, 850000000, 1777636800000000000)""", "t")
+    assert [grid.column(each)[0] for each in (1, 2, 3)] == [
+        "712345678", "850000000", "1777636800000000000 2026-05-01 12:00:00"]
+
+
+def test_date_among_numbers_is_never_stored_as_text(data, browser, shared):
+    grid = data("""CREATE TABLE t(born DATETIME, old DATETIME);
+        INSERT INTO t VALUES(162864000000, 162864000000), (636249600000, NULL), (NULL, NULL)""", "t")
+    assert grid.column(1)[0] == "162864000000 1975-03-01 00:00:00"
+    grid.edit(3, 2, "1985-06-01")
+    browser.wait_for("holds numbers", ".cell-editor")
+    browser.press("Escape")
+    grid.edit(3, 1, "1985-06-01")
+    grid.save()
+    assert shared.client.column("SELECT +born FROM t WHERE rowid = 3") == [486432000000]
 
 
 def test_search_finds_times_as_they_are_shown(data):
     grid = data("CREATE TABLE t(seenAt); INSERT INTO t VALUES(1777636800000), (1777723200000)", "t")
     grid.show("t", search="2026-05-02")
-    assert grid.column(1) == ["2026-05-02 12:00:00"]
+    assert grid.column(1) == ["1777723200000 2026-05-02 12:00:00"]
 
 
 def test_boolean_column_stores_no_text(data, browser, shared):

@@ -42,6 +42,23 @@ def test_list_has_filters_and_pages(page, shared):
     browser.wait_for("No write matches.")
 
 
+def test_query_page_leads_to_the_undo_of_its_write(page, shared):
+    browser = page(tab="query")
+    browser.type("#sql", "DELETE FROM customers")
+    browser.click("Run")
+    browser.wait_for("Undo write", "#result")
+    write(shared, "INSERT INTO orders VALUES(99, NULL)")
+    browser.run("document.querySelector('#result button.more').click()")
+    browser.wait_for("customers", "#undo-result")
+
+
+def test_restore_page_refuses_a_csv_file(page, tmp_path):
+    (tmp_path / "Sales.CSV").write_text("a,b\n1,2\n")
+    browser = page(tab="restore")
+    browser.type("#file", str(tmp_path / "Sales.CSV"))
+    browser.wait_for(".import FILE TABLE", "#restore-trouble")
+
+
 def test_query_shows_the_past_and_cannot_write(page, shared):
     browser = page()
     mistake = write(shared, "DELETE FROM customers WHERE id > 1")

@@ -2,9 +2,8 @@
 // What the Data page knows about tables: their columns, keys and the user's rights.
 
 import {quoted, run, runOne} from "./api.js";
-import {encoded} from "./data_sql.js";
-import {isNamedLikeTime, parseDate, unitOf} from "./data_time.js";
-import {decode} from "./data_value.js";
+import {contentOf, selectContent} from "./data_select.js";
+import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
 
 /**
  * @typedef {object} Column
@@ -15,7 +14,13 @@ import {decode} from "./data_value.js";
  * @property {boolean} notNull
  * @property {boolean} isKey
  * @property {boolean} isGenerated
- * @property {import("./data_value.js").Value} [sample] shows how it stores times or booleans
+ * @property {Content} [content] of its first rows, if it is named like a time or a boolean
+ * @property {import("./data_time.js").Unit} [unit] of its numbers, if they are times
+ *
+ * @typedef {object} Content what a column holds
+ * @property {boolean} hasNumbers
+ * @property {import("./data_time.js").Unit[]} units in which some of those would be times
+ * @property {string | null} text the start of one that is not empty
  *
  * @typedef {{name: string, down: boolean, notNull: boolean, collation?: string}} Term
  * @typedef {{other: string, from: string[], to: string[]}} Reference `to` are columns of the other table
@@ -160,24 +165,25 @@ async function readRefusals(name, columns, signal) {
 }
 
 /**
- * Sets the samples, so that what is typed into an empty cell is stored like its neighbors. A time that is
+ * Finds how columns store times and booleans, so that cells, editors and the search agree. A time that is
  * rarely set, such as `deleted_at`, goes by the table's other times of its type.
- * @param {Pick<Table, "name" | "columns" | "encoding">} table @param {AbortSignal} signal
+ * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
  */
-async function readSamples({name, columns, encoding}, signal) {
-  const sampled = columns.filter((each) => isNamedLikeTime(each) || /^BOOL/i.test(each.declared));
-  if (!sampled.length) return;
-  const statements = sampled.map(
-    (each) => `SELECT ${encoded("v", false)} FROM (SELECT ${quoted(each.name)} AS v FROM ${quoted(name)}
-      LIMIT ${SAMPLED_ROWS}) WHERE +v > 0 AND +v <> '' LIMIT 1`,
-  );
-  const {results} = await run("/db/query", statements, {signal});
-  sampled.forEach((column, i) => {
-    column.sample = results[i].values && decode(results[i].values[0][0], encoding);
+async function readContents(name, columns, signal) {
+  const read = columns.filter((each) => isNamedLikeTime(each) || /^BOOL/i.test(each.declared));
+  if (!read.length) return;
+  const statements = read.map((each) => selectContent({name}, each, SAMPLED_ROWS));
+  // The page works without them, and a view may take long.
+  const {results} = await run("/db/query?db_timeout=3s", statements, {signal});
+  read.forEach((column, i) => {
+    column.content = results[i]?.values && contentOf(results[i].values[0]);
+    column.unit = column.content && unitOfColumn(column, column.content);
   });
-  const times = sampled.filter(({sample}) => sample && (unitOf(sample) || parseDate(sample.text)));
-  for (const column of sampled) {
-    column.sample ??= times.find(({declared}) => declared === column.declared)?.sample;
+  const times = read.filter(({unit, content}) => unit || parseDate(content?.text ?? ""));
+  for (const column of read) {
+    const like = times.find(({declared}) => declared === column.declared);
+    const isEmpty = column.content?.text === null && !column.content.hasNumbers;
+    if (like && isEmpty) Object.assign(column, {content: like.content, unit: like.unit});
   }
 }
 
@@ -218,9 +224,8 @@ export async function readTable(wanted, signal) {
       ? "Read-only: an edit could put a virtual table out of step with the rows that it indexes."
       : `Read-only: ${type === "view" ? "a view" : "this table"} has no key that identifies a row.`;
     Object.assign(whyNot, {insert: reason, update: reason, delete: reason});
-  } else {
-    await readSamples({name, columns, encoding}, signal);
   }
+  await readContents(name, columns, signal);
   const references = referencesOf(foreign);
   const reusesIds =
     !primary.length && columns.some(({isKey}) => isKey) && !/\bKEY\b[^,]*\bAUTOINCREMENT\b/i.test(definition);

@@ -24,7 +24,7 @@ export function valueView(value, column) {
   const {type, text, size} = value;
   if (type === "null") return span("absent", "NULL");
   const time = timeText(column, value);
-  if (time) return element("bdi", {class: "value numeric", title: `UTC, stored as ${text}`}, time);
+  if (time) return element("span", {}, span("numeric", text), " ", element("small", {title: "UTC"}, time));
   if (isNumeric(value)) return span("numeric", text);
   if (type === "text") {
     const more = size || text.length > CHARACTERS_MAX ? "…" : "";

@@ -2,7 +2,7 @@
 // The editors of one value: in its cell, and as a field of a row's form. Both keep the value's type.
 
 import {PREFIX_BYTES} from "./data_sql.js";
-import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate, timeText, unitOf} from "./data_time.js";
+import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate, timeText} from "./data_time.js";
 import {asStored, booleanIn, bytesOf, formattedJson, guessType, isNumeric, parse} from "./data_value.js";
 import {button, element, save} from "./page.js";
 
@@ -12,25 +12,20 @@ import {button, element, save} from "./page.js";
 const TYPES = ["null", "integer", "real", "text", "blob"];
 const LINES_MAX = 10;
 
-/** @param {Column} column @param {Value | undefined} old */
-const sampleOf = (column, old) => (old?.text && (old.type === "text" || unitOf(old)) ? old : column.sample);
-
 /**
  * The input, or what stands for it in this column if it is a date or a boolean.
  * @param {Column} column @param {Value | undefined} old @param {string} text
  */
 function converted(column, old, text) {
-  const sample = sampleOf(column, old);
   const isBoolean = /^BOOL/i.test(column.declared);
   const milliseconds = isNamedLikeTime(column) ? parseDate(text) : undefined;
-  if (sample?.type === "text" && !(old && isNumeric(old))) {
-    if (milliseconds !== undefined && parseDate(sample.text) !== undefined)
-      return inFormOf(text, sample.text);
-    return (isBoolean && booleanIn(text, sample.text)) || text;
+  const sample = old?.type === "text" && old.text ? old.text : !column.unit && column.content?.text;
+  if (sample && !(old && isNumeric(old))) {
+    if (milliseconds !== undefined && parseDate(sample) !== undefined) return inFormOf(text, sample);
+    return (isBoolean && booleanIn(text, sample)) || text;
   }
   if (old && old.type !== "null" && !isNumeric(old)) return text;
-  const unit = unitOf(sample);
-  if (unit && milliseconds !== undefined) return inUnit(milliseconds, unit);
+  if (column.unit && milliseconds !== undefined) return inUnit(milliseconds, column.unit);
   const isInteger = old?.type === "integer" || column.affinity === "integer" || isBoolean;
   return (isInteger && booleanIn(text)) || text;
 }
@@ -42,10 +37,12 @@ function converted(column, old, text) {
 function typedValue(column, old, input) {
   const text = converted(column, old, input);
   const value = asStored(parse(typeFor(column, old, text), text), column.affinity);
-  const unit = isNamedLikeTime(column) && unitOf(sampleOf(column, old));
-  if (unit && text === input && isOtherTime(value, [unit])) {
+  const {unit, content} = column;
+  const isText = value.type === "text" && old?.type !== "text";
+  if (unit && text === input && (isText || isOtherTime(value, [unit]))) {
     throw new Error(`This column holds ${unit}. Enter a date such as 2025-01-01 12:00.`);
   }
+  if (isText && content?.hasNumbers && content.text === null) throw new Error("This column holds numbers.");
   return value;
 }
 
@@ -53,11 +50,11 @@ function typedValue(column, old, input) {
  * The type that typing gives.
  * @param {Column} column @param {Value | undefined} old @param {string} text
  */
-function typeFor({affinity, declared, sample}, old, text) {
+function typeFor({affinity, declared, content}, old, text) {
   if (!old || old.type === "null") {
     if (/BLOB/i.test(declared)) return "blob";
     // SQLite takes the text 'true' for false.
-    if (/^BOOL/i.test(declared) && sample?.type !== "text") return "integer";
+    if (/^BOOL/i.test(declared) && !content?.text) return "integer";
     return affinity === "integer" || affinity === "real" ? affinity : guessType(text, affinity);
   }
   // A column such as DECIMAL stores 10 as an integer and 9.5 as a real.

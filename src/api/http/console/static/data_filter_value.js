@@ -4,17 +4,11 @@
 // value of the wrong kind would match all rows or none.
 
 import {NULL_TESTS, ORDERINGS, PATTERNS} from "./data_select.js";
-import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate} from "./data_time.js";
+import {inUnit, isNamedLikeTime, isOtherTime, parseDate} from "./data_time.js";
 import {booleanIn, guessType, isNumeric, NULL, parse} from "./data_value.js";
 
-/** @import {Column} from "./data_catalog.js" */
-/** @import {Value} from "./data_value.js" */
-/**
- * @typedef {object} Content what a column holds
- * @property {boolean} hasNumbers
- * @property {import("./data_time.js").Unit[]} units in which some of those would be times
- * @property {string | null} text the start of one that is not empty
- */
+/** @import {Column, Content} from "./data_catalog.js" */
+/** @typedef {import("./data_value.js").Value & {isDate?: boolean}} Value */
 
 const AS_TEXT = "To compare it as text, put it in single quotes.";
 const ENTER_DATE = "Enter a date such as 2025-01-01 or 2025-01-01 12:00";
@@ -47,10 +41,10 @@ function textFor({affinity, declared}, sample, operator, text) {
   if (parseDate(sample) !== undefined) {
     if (parseDate(text) === undefined) throw new Error(`${ENTER_DATE}, or use “starts with”. ${AS_TEXT}`);
     // Daylight saving time gives such a column several offsets.
-    if (text.includes(":") && /[+-](?!00:00)\d\d:\d\d$/.test(sample)) {
-      throw new Error(`This column holds local times, so compare it with a day. ${AS_TEXT}`);
+    if (/[+-](?!00:00)\d\d:\d\d$/.test(sample) && !/(Z|UTC|[+-]\d\d:\d\d)$/.test(text.trim())) {
+      throw new Error(`This column holds local times. Add an offset: 2025-01-01 00:00+01:00. ${AS_TEXT}`);
     }
-    return parse("text", inFormOf(text, sample));
+    return {...parse("text", text.trim().replace(/ ?UTC$/, "")), isDate: true};
   }
   const boolean = booleanIn(text, sample);
   if (boolean) return parse("text", boolean);

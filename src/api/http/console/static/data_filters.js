@@ -78,11 +78,9 @@ export function filtersView(table, place, trouble) {
   const submit = attempt(trouble, async () => {
     const chosen = columns[column.selectedIndex];
     const {hash} = location;
-    const filter = {
-      name: chosen.name,
-      operator: operator.value,
-      value: await filterValue(chosen, operator.value, input.value, () => readContent(table, chosen)),
-    };
+    const read = () => readContent(table, chosen);
+    const {isDate, ...value} = await filterValue(chosen, operator.value, input.value, read);
+    const filter = {name: chosen.name, operator: operator.value, value, isDate};
     if (location.hash !== hash) return; // the user has gone on meanwhile
     goTo({...firstPage(place), filters: [...place.filters, filter]});
   });

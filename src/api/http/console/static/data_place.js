@@ -6,7 +6,7 @@ import {parse} from "./data_value.js";
 
 /** @import {Value} from "./data_value.js" */
 /**
- * @typedef {{name: string, operator: string, value: Value}} Filter
+ * @typedef {{name: string, operator: string, value: Value, isDate?: boolean}} Filter
  *
  * @typedef {object} Place
  * @property {string} [table]
@@ -36,10 +36,10 @@ function valueOf(token) {
 export function linkTo(place) {
   const query = new URLSearchParams();
   if (place.table !== undefined) query.set("table", place.table);
-  for (const {name, operator, value} of place.filters) {
+  for (const {name, operator, value, isDate} of place.filters) {
     query.append("where", name);
     query.append("op", operator);
-    query.append("value", tokenOf(value));
+    query.append("value", isDate ? `date.${value.text}` : tokenOf(value));
   }
   if (place.search) query.set("search", place.search);
   if (place.sort !== undefined) query.set("sort", place.sort);
@@ -54,7 +54,8 @@ export function placeOf(parameters) {
   const filters = query.getAll("where").map((name, i) => {
     const operator = query.getAll("op")[i];
     if (!OPERATORS.includes(operator)) throw new Error("This link has an invalid filter.");
-    return {name, operator, value: valueOf(query.getAll("value")[i] ?? "")};
+    const token = query.getAll("value")[i] ?? "";
+    return {name, operator, value: valueOf(token.replace(/^date/, "text")), isDate: token.startsWith("date")};
   });
   const offset = Number(query.get("offset"));
   if (!Number.isSafeInteger(offset) || offset < 0) throw new Error("This link has an invalid offset.");

@@ -3,9 +3,8 @@
 
 import {run, runOne} from "./api.js";
 import {firstPage} from "./data_place.js";
-import {cursorOf, PAGE_ROWS, selectContent, selectCount, selectPage, selectRow} from "./data_select.js";
+import {contentOf, cursorOf, PAGE_ROWS, selectContent, selectCount, selectPage, selectRow} from "./data_select.js";
 import {comparedColumns, hasKey, isUnchanged} from "./data_sql.js";
-import {RANGES} from "./data_time.js";
 import {decode, isSame} from "./data_value.js";
 import {bytes} from "./page.js";
 
@@ -74,15 +73,9 @@ export const readCount = (table, place, signal) =>
     () => undefined,
   );
 
-/**
- * @param {Table} table @param {import("./data_catalog.js").Column} column
- * @returns {Promise<import("./data_filter_value.js").Content>}
- */
-export async function readContent(table, column) {
-  const {values} = await runOne("/db/query", selectContent(table, column));
-  const [text, hasNumbers, ...inRange] = values[0];
-  return {text, hasNumbers: hasNumbers > 0, units: RANGES.filter((_, i) => inRange[i]).map(({unit}) => unit)};
-}
+/** @param {Table} table @param {import("./data_catalog.js").Column} column */
+export const readContent = async (table, column) =>
+  contentOf((await runOne("/db/query", selectContent(table, column))).values[0]);
 
 /**
  * The row as it is now, if it still exists.

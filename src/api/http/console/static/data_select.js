@@ -5,7 +5,7 @@
 // have no key: they use an offset, and therefore have no last page to jump to.
 
 import {all, bound, columnOf, encoded, hasKey, holds, inline, join, source, sql} from "./data_sql.js";
-import {RANGES, timeSql, unitOf} from "./data_time.js";
+import {RANGES, timeSql} from "./data_time.js";
 import {isNumeric, valueIn} from "./data_value.js";
 
 /** @import {Table, Term} from "./data_catalog.js" */
@@ -32,11 +32,25 @@ function like(term, start, text, bind) {
   return sql`${term} LIKE ${bind({type: "text", text: pattern})} ESCAPE '!'`;
 }
 
+/**
+ * Compares times, whatever their form. Other text, such as '', is no time.
+ * @param {string} column @param {string} operator @param {Sql} date
+ */
+function dateCondition(column, operator, date) {
+  // These bounds leave room for any time zone, and let an index help.
+  const bounds = [
+    ...(["<", "≤", "="].includes(operator) ? [sql`${column} < date(${date}, '+2 days')`] : []),
+    ...([">", "≥", "="].includes(operator) ? [sql`${column} > date(${date}, '-2 days')`] : []),
+  ];
+  return all([...bounds, sql`julianday(rtrim(${column}, ' UTC')) ${COMPARISONS[operator]} julianday(${date})`]);
+}
+
 /** @param {Table} table @param {Filter} filter @param {Binder} bind */
-function condition(table, {name, operator, value}, bind) {
+function condition(table, {name, operator, value, isDate}, bind) {
   const column = columnOf({name});
   if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
   if (PATTERNS.includes(operator)) return like(column, operator === "contains" ? "%" : "", value.text, bind);
+  if (isDate) return dateCondition(column, operator, bind(value));
   // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
   if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
@@ -55,8 +69,8 @@ function conditions(table, {filters, search}, bind = bound) {
   const tests = filters.map((filter) => condition(table, filter, bind));
   if (!search) return tests;
   // A chain of OR would be too deep for a table with many columns.
-  const matches = table.columns.flatMap(({name, sample}) => {
-    const [column, unit] = [columnOf({name}), unitOf(sample)];
+  const matches = table.columns.flatMap(({name, unit}) => {
+    const column = columnOf({name});
     return [column, ...(unit ? [timeSql(column, unit)] : [])].map((term) => like(term, "%", search, bind));
   });
   return [...tests, sql`1 IN (${join(matches, ", ")})`];
@@ -167,11 +181,12 @@ export function selectAll(table, place) {
 /**
  * Selects a text of the column, whether it has numbers, and whether it has any in each of `RANGES`. With
  * an index, each of these is one seek.
- * @param {Table} table @param {import("./data_catalog.js").Column} column
+ * @param {{name: string}} table @param {import("./data_catalog.js").Column} column @param {number} [rowsMax]
  */
-export function selectContent(table, column) {
+export function selectContent(table, column, rowsMax) {
   const name = columnOf(column);
-  const rows = `FROM ${source(table)} WHERE ${name}`;
+  const from = rowsMax ? `(SELECT ${name} FROM ${source(table)} LIMIT ${rowsMax}) AS t` : source(table);
+  const rows = `FROM ${from} WHERE ${name}`;
   const numbers = [
     `< '' AND typeof(${name}) <> 'text'`,
     ...RANGES.map(
@@ -184,6 +199,13 @@ export function selectContent(table, column) {
     ...numbers.map((test) => (column.affinity === "text" ? "0" : `EXISTS(SELECT 1 ${rows} ${test})`)),
   ].join(", ")}`;
 }
+
+/** @param {any[]} row of `selectContent` @returns {import("./data_catalog.js").Content} */
+export const contentOf = ([text, hasNumbers, ...inRange]) => ({
+  text,
+  hasNumbers: hasNumbers > 0,
+  units: RANGES.filter((_, i) => inRange[i]).map(({unit}) => unit),
+});
 
 /**
  * Selects one row in the form of a page.

@@ -133,7 +133,7 @@ export const stage = new Stage();
 export function draftOf(table, row) {
   const change = stage.changeOf(row);
   /** @param {Table} each */
-  const definitionOf = ({columns}) => JSON.stringify(columns.map((column) => ({...column, sample: null})));
+  const definitionOf = ({columns}) => JSON.stringify(columns.map((column) => ({...column, content: 0, unit: 0})));
   if (change && definitionOf(change.table) !== definitionOf(table)) {
     throw new Error("The table's columns have changed. Save or discard this row's change first.");
   }

@@ -1,6 +1,7 @@
 // @ts-check
 // How the Data page recognizes, shows and reads times. Those that are stored as numbers are in UTC.
 
+/** @import {Content} from "./data_catalog.js" */
 /** @import {Value} from "./data_value.js" */
 /** @typedef {"seconds" | "milliseconds" | "microseconds" | "nanoseconds" | "Julian days"} Unit */
 
@@ -18,6 +19,12 @@ const TIME_WORDS = new RegExp(
   "(^|_)(ts|[cm]?time|timestamp|date|datetime|created|updated|modified|deleted|expires|expiry|" +
     "since|until|^due$|seen|last_login|last_used|at$|on$)(_|$)",
 );
+const OTHER_WORDS = /_(by|id|count)$/;
+const UNIT_WORDS = new Map([
+  ["ms", "milliseconds"],
+  ["us", "microseconds"],
+  ["ns", "nanoseconds"],
+]);
 
 /** The numbers of the years 1980 to 2100 in each unit. No two of these ranges overlap. */
 export const RANGES = Object.entries(UNITS).map(([unit, {perSecond, epoch}]) => ({
@@ -26,15 +33,28 @@ export const RANGES = Object.entries(UNITS).map(([unit, {perSecond, epoch}]) => 
   to: epoch + (Date.UTC(2100, 0) / 1000) * perSecond,
 }));
 
+/** @param {string} name */
+const wordsOf = (name) => name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase();
+
 /**
  * Whether the name or the type suggests times. A phone number or an id may lie in the same ranges.
  * @param {{name: string, declared: string}} column
  */
 export const isNamedLikeTime = ({name, declared}) =>
-  /DATE|TIME/i.test(declared) || TIME_WORDS.test(name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase());
+  /DATE|TIME/i.test(declared) || (TIME_WORDS.test(wordsOf(name)) && !OTHER_WORDS.test(wordsOf(name)));
+
+/**
+ * The one decision whether a column holds times as numbers. It then holds for all of them, also for a birth
+ * date before 1980.
+ * @param {{name: string, declared: string}} column @param {Content} content @returns {Unit | undefined}
+ */
+export function unitOfColumn(column, {units}) {
+  const named = UNIT_WORDS.get(wordsOf(column.name).split("_").at(-1) ?? "") ?? units[0];
+  return units.length === 1 && units[0] === named && isNamedLikeTime(column) ? units[0] : undefined;
+}
 
 /** @param {Value | undefined} value @returns {Unit | undefined} */
-export function unitOf(value) {
+function unitOf(value) {
   if (value?.type !== "integer" && value?.type !== "real") return undefined;
   const unit = RANGES.find(({from, to}) => from <= Number(value.text) && Number(value.text) <= to)?.unit;
   return unit === "Julian days" && value.type === "integer" ? undefined : unit; // such as cents
@@ -56,13 +76,14 @@ export const timeSql = (column, unit) =>
 
 /**
  * Such as "2026-05-01 12:00:00", if the value is a time.
- * @param {{name: string, declared: string} | undefined} column @param {Value | undefined} value
+ * @param {{unit?: Unit} | undefined} column @param {Value | undefined} value
  */
 export function timeText(column, value) {
-  const unit = column && isNamedLikeTime(column) && unitOf(value);
-  if (!unit) return undefined;
-  const {perSecond, epoch} = UNITS[unit];
-  const date = new Date(Math.round(((Number(value?.text) - epoch) / perSecond) * 1000));
+  if (!column?.unit || (value?.type !== "integer" && value?.type !== "real")) return undefined;
+  const {perSecond, epoch} = UNITS[column.unit];
+  const date = new Date(Math.round(((Number(value.text) - epoch) / perSecond) * 1000));
+  // 0 mostly stands for "never".
+  if (!Number(value.text) || !(date.getUTCFullYear() > 999 && date.getUTCFullYear() <= 9999)) return undefined;
   return date
     .toISOString()
     .replace("T", " ")

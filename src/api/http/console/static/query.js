@@ -5,6 +5,7 @@ import {attempt, button, byId, copyButton, element, recall, remember} from "./pa
 import {LiveQuery} from "./query_live.js";
 import {isPlan, outcomesView, previewView, resultView, RowsView} from "./result.js";
 import {explain, runScript} from "./script.js";
+import {previewUndoOf} from "./undo.js";
 
 const HISTORY_MAX = 20;
 const HISTORY_CHARACTERS_MAX = 20000;  // of one text: browsers keep a few megabytes for a page
@@ -85,18 +86,24 @@ const options = () => {
     (byId("strict").checked ? "&freshness_strict" : "");
 };
 
+const undoLink = (name) => element("p", {}, button(`Undo write ${name}…`, () => {
+  location.hash = "history";
+  previewUndoOf(name);
+}, {class: "more"}));
+
 async function runQuery() {
   const sql = wanted();
   if (!sql || byId("run").disabled) return;
   await whileBusy(async (signal) => {
     const atomic = byId("atomic").checked;
-    const {outcomes, seconds} = await runScript(sql, {atomic, options: options(), signal});
+    const {outcomes, seconds, write: stored} = await runScript(sql, {atomic, options: options(), signal});
     addToPast(sql);
     const [{sql: first, result}] = outcomes;
     if (outcomes.length === 1 && result.error) throw new Error(result.error);
     byId("took").textContent = `${Number((seconds * 1000).toPrecision(3))} ms`;
     byId("result").replaceChildren(
       ...(outcomes.length === 1 ? resultView(result, first, rowsViewFor(sql)) : outcomesView(outcomes)));
+    if (stored) byId("result").append(undoLink(String(stored)));
     const failed = outcomes.filter((each) => each.result?.error).length;
     if (failed) throw new Error(`${failed} of ${outcomes.length} statements failed.`);
   });

@@ -37,6 +37,9 @@ async function choose(file) {
     chosen = {name: file.name, content, path, type: "application/octet-stream"};
     byId("method").textContent = `${is} an SQLite database. It will replace the whole database ` +
       (nodes.length === 1 ? "of this node" : `of all ${nodes.length} nodes`) + `, through ${path}.`;
+  } else if (/\.(csv|tsv|xlsx?|ods)(\.gz)?$/i.test(file.name)) {
+    throw new Error(`${file.name} is a table, and not a database or SQL. The shell imports CSV files: ` +
+      ".import FILE TABLE");
   } else {
     chosen = {name: file.name, content, path: "/db/load", type: "text/plain"};
     byId("method").textContent = `${is} SQL text. Its statements will be executed, through /db/load.`;

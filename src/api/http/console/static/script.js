@@ -54,7 +54,7 @@ const stepOf = (sql) => ({sql, text: sql});
 // All statements are one request, and so have one connection.
 async function send(texts, parameters, signal) {
   const to = (path, statements = texts) =>
-    runUntilCancelled(`${path}?timings&blob_array${parameters}`, statements, signal);
+    runUntilCancelled(`${path}?timings&blob_array&raft_index${parameters}`, statements, signal);
   try {
     return await to("/db/script");
   } catch (failure) {
@@ -108,13 +108,13 @@ function startOfTransaction(steps, end) {
 // Returns what became of each statement, {sql, result}, and the time that it took. Statements that a
 // failure has kept from running, or has rolled back, have no result. `atomic`: the whole text is one
 // transaction. `options` are parameters of the API. `isDry`: nothing is stored, and `preview` tells
-// what would be.
+// what would be. `write` names it in history, if it was stored.
 export async function runScript(text, {atomic, options, signal, isDry = false}) {
   const statements = await statementsOf(text, signal);
   if (!statements.length) throw new Error("There is no statement in this text.");
   const isAtomic = atomic && statements.length > 1;
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
-  const {results, time, error, changes, schema_changed: schemaChanged, warnings} =
+  const {results, time, error, changes, schema_changed: schemaChanged, warnings, raft_index: index} =
     await (isDry ? sendDry : send)(
       steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
   const preview = isDry && {changes, schemaChanged, warnings, error};
@@ -126,7 +126,10 @@ export async function runScript(text, {atomic, options, signal, isDry = false}) 
     const isShown = result?.error || (sql && !isFrame(sql));
     return isShown ? [{sql: text, result}] : [];
   });
-  return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time, preview};
+  // A strong read has an index, too.
+  const mayHaveWritten = !options.includes("strong") || !statements.every(looksLikeRead);
+  const write = mayHaveWritten && outcomes.some(({result}) => result && !result.error) && index;
+  return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time, preview, write};
 }
 
 // The plan of one statement. If it has parameters, they are NULL.
