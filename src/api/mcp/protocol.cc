@@ -20,8 +20,8 @@ namespace {
 
 constexpr std::string_view kModernRevision = "2026-07-28";
 constexpr std::string_view kLastLegacyRevision = "2025-11-25";
-constexpr std::array<std::string_view, 4> kRevisions{kModernRevision, kLastLegacyRevision,
-                                                     "2025-06-18", "2025-03-26"};
+constexpr std::array<std::string_view, 5> kRevisions{kModernRevision, kLastLegacyRevision,
+                                                     "2025-06-18", "2025-03-26", "2024-11-05"};
 constexpr std::string_view kRevisionHeader = "MCP-Protocol-Version";
 constexpr std::string_view kRevisionKey = "io.modelcontextprotocol/protocolVersion";
 constexpr std::string_view kCapabilitiesKey = "io.modelcontextprotocol/clientCapabilities";
