@@ -17,6 +17,21 @@ std::string with_comments_ended(std::string sql) {
   return sql;
 }
 
+TEST(VectorDumpTest, DropsOnlyTheTablesOfLibsqlsIndexes) {
+  const std::string own =
+      "CREATE TABLE t(v); CREATE TABLE t_shadow(v); CREATE TABLE IF NOT EXISTS \"a b_shadow\"(x);"
+      "CREATE INDEX IF NOT EXISTS [a b] ON t(libsql_vector_idx(v));"
+      "INSERT INTO t VALUES('CREATE TABLE libsql_vector_meta_shadow');";
+  std::string sql = own;
+  drop_tables_of_vector_indexes(sql);
+  EXPECT_EQ(sql, own);
+  const std::string dump = own + "CREATE TABLE libsql_vector_meta_shadow(name) -- the end";
+  drop_tables_of_vector_indexes(sql = dump);
+  EXPECT_EQ(sql, dump +
+                     "\n;DROP TABLE IF EXISTS \"libsql_vector_meta_shadow\""
+                     "\n;DROP TABLE IF EXISTS \"a b_shadow\"");
+}
+
 TEST(WrapInTransactionTest, SeveralStatementsBecomeOneTransaction) {
   EXPECT_EQ(wrapped("CREATE TABLE t(a); INSERT INTO t VALUES(1);\n"),
             "BEGIN;CREATE TABLE t(a); INSERT INTO t VALUES(1);COMMIT;\n");

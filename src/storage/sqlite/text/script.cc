@@ -1,12 +1,16 @@
 #include "storage/sqlite/text/script.h"
 
 #include <optional>
+#include <set>
 #include <string_view>
+#include <vector>
 
 #include "common/base/text.h"
 #include "common/sql/pragma.h"
+#include "common/sql/scanner.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
+#include "storage/sqlite/functions/vector_index.h"
 
 namespace rqlite::sqlite {
 
@@ -51,6 +55,28 @@ void wrap_in_transaction(std::string& sql) {
   // The last statement may lack its `;`, and a comment after it its line feed.
   sql.insert(end, sql[end - 1] == ';' ? "COMMIT;" : "\n;COMMIT;");
   sql.insert(*begin, "BEGIN;");
+}
+
+void drop_tables_of_vector_indexes(std::string& sql) {
+  constexpr std::string_view kList = "libsql_vector_meta_shadow";
+  if (sql.find(kList) == std::string::npos) return;
+  std::set<std::string> tables;
+  std::vector<std::string> unwanted{std::string(kList)};
+  sql::StatementReader reader(sql);
+  while (const auto statement = reader.next()) {
+    sql::Scanner scanner(statement->text);
+    if (!equal_ignoring_case(scanner.next(), "create")) continue;
+    const bool is_table = equal_ignoring_case(scanner.next(), "table");
+    std::string_view name = scanner.next();
+    while (is_one_of(name, {"if", "not", "exists"})) name = scanner.next();
+    if (is_table) tables.insert(sql::unquoted(name));
+    const Result<std::optional<VectorIndex>> index = VectorIndex::parse(statement->text);
+    if (index.ok() && *index) unwanted.push_back(sql::unquoted(name) + "_shadow");
+  }
+  if (!tables.contains(unwanted.front())) return;
+  for (const std::string& each : unwanted) {
+    if (tables.contains(each)) sql += "\n;DROP TABLE IF EXISTS " + sql::quoted_name(each);
+  }
 }
 
 void end_comments_at_returns(std::string& sql) {

@@ -11,6 +11,10 @@ namespace rqlite::sqlite {
 // transactions of its own, a statement that cannot run in one, or fewer than two statements.
 void wrap_in_transaction(std::string& sql);
 
+// A dump of libSQL has the tables in which it keeps vector indexes. Nothing would update them here,
+// so this appends statements that drop them, as convert_vector_indexes() does for a file.
+void drop_tables_of_vector_indexes(std::string& sql);
+
 // SQLite ends a comment only at a line feed. If all lines end with carriage returns only, replaces
 // each one that ends a comment with a line feed, so that the next line is not skipped. Quoted text
 // is unchanged.
