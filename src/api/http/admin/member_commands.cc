@@ -107,10 +107,14 @@ net::Response done(const std::string& served_by, std::string_view content_type,
   return response;
 }
 
-net::Response failed_member_command(LocalNode& node, const Status& why) {
-  if (why.code() != Code::kNoLeader) return json_failure(500, as_outcome(why).text());
+// With a `prefix`, the response also has the text of 0.6.0, which began with it.
+net::Response failed_member_command(LocalNode& node, const Status& why,
+                                    const std::string& prefix = "") {
+  const std::string text = as_outcome(why).text();
+  const std::string earlier_text = prefix.empty() ? "" : prefix + text;
+  if (why.code() != Code::kNoLeader) return json_failure(500, text, earlier_text);
   node.counters().add(Counter::kLeaderNotFound);
-  return json_failure(503, "leader not found");
+  return json_failure(503, "leader not found", earlier_text);
 }
 
 net::Response failed_step_down(int status, std::string_view why) {
@@ -118,12 +122,10 @@ net::Response failed_step_down(int status, std::string_view why) {
 }
 
 ProxyOptions step_down_proxy_options(LocalNode& node, const net::Request&) {
-  const auto on_failure = [&node](const Status& why) {
-    if (why.code() != Code::kNoLeader) return failed_step_down(500, as_outcome(why).text());
-    node.counters().add(Counter::kLeaderNotFound);
-    return json_failure(503, "leader not found", "stepdown: " + why.text());
+  const auto fail = [&node](const Status& why) {
+    return failed_member_command(node, why, "stepdown: ");
   };
-  return {.on_failure = on_failure, .redirect_type = net::kJsonType, .redirect_can_fail = true};
+  return {.on_failure = fail, .redirect_type = net::kJsonType, .redirect_can_fail = true};
 }
 
 // Earlier releases ignored the body of any other type, so its mistakes only cause a warning.
@@ -185,7 +187,7 @@ bool refuses_node_id(LocalNode&, net::Request& request, net::Reply& reply) {
 }
 
 ProxyOptions member_proxy_options(LocalNode& node, const net::Request&) {
-  return {.on_failure = std::bind_front(failed_member_command, std::ref(node)),
+  return {.on_failure = [&node](const Status& why) { return failed_member_command(node, why); },
           .redirect_can_fail = true};
 }
 
