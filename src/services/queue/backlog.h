@@ -59,7 +59,6 @@ class Backlog {
 
   [[nodiscard]] Code last_failure() const { return last_failure_; }
   [[nodiscard]] std::uint64_t requests() const { return requests_; }
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
   [[nodiscard]] double unexecuted_bytes() const {

@@ -491,7 +491,7 @@ WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
   {
     MutexLock lock(mutex_);
     TimePoint until = deadline;
-    while ((pipeline_.batches() > 0 || answering_ > 0 || !is_idle()) && !gave_up_) {
+    while (pipeline_.batches() > 0 || answering_ > 0 || !is_idle()) {
       if (pipeline_.added_to() == accepted_ && pipeline_.is_applied_here()) {
         until = std::min(until, later(clock_.now(), kConfirmationTimeout));
       }
@@ -526,14 +526,6 @@ void WriteQueue::answer_applied_here() {
     }
     finish_answers(std::move(*answers));
   }
-}
-
-void WriteQueue::give_up() {
-  {
-    MutexLock lock(mutex_);
-    gave_up_ = true;
-  }
-  completed_.notify_all();
 }
 
 WriteQueue::Left WriteQueue::tell_rest(bool is_spooled) {

@@ -138,12 +138,11 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
 
   // Refuses new requests, and those that wait for space, and sends the waiting ones immediately.
   void refuse_new() EXCLUDES(mutex_);
-  // Calls refuse_new(), and blocks until all accepted requests are applied, `patience` is over, or
-  // give_up() is called. Remaining waiters then get what is known: the result if this node has
-  // applied the request, even if the leader has not. After that the queue does not call the target
-  // any more. The target may close, but must still answer pending calls.
+  // Calls refuse_new(), and blocks until all accepted requests are applied, or `patience` is over.
+  // Remaining waiters then get what is known: the result if this node has applied the request, even
+  // if the leader has not. After that the queue does not call the target any more. The target may
+  // close, but must still answer pending calls.
   Left drain(std::chrono::nanoseconds patience) EXCLUDES(mutex_);
-  void give_up() EXCLUDES(mutex_);
 
   // Precondition: it has a spooler.
   [[nodiscard]] DeadLetters& dead_letters() { return spooler_->dead_letters(); }
@@ -221,8 +220,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
 
   Mutex mutex_;
   CondVar changed_;    // next_event() may be earlier, or stopping_ was set
-  CondVar completed_;  // wakes drain(): a batch finished, gave_up_ was set, or
-                       // sending_ was reset
+  CondVar completed_;  // wakes drain(): a batch finished, or sending_ was reset
   SequenceNumbers numbers_ GUARDED_BY(mutex_);
   Batcher batcher_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
@@ -246,7 +244,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   TimePoint extend_at_ GUARDED_BY(mutex_);
   TimePoint admitted_at_ GUARDED_BY(mutex_);  // the last attempt
   bool draining_ GUARDED_BY(mutex_) = false;
-  bool gave_up_ GUARDED_BY(mutex_) = false;
   bool drained_ GUARDED_BY(mutex_) = false;
   bool listening_ GUARDED_BY(mutex_) = true;
   bool stopping_ GUARDED_BY(mutex_) = false;

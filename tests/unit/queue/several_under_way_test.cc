@@ -289,8 +289,7 @@ TEST_F(SeveralUnderWayTest, StopWaitsOneSecondForConfirmationOfLeader) {
 TEST_F(SeveralUnderWayTest, DestructorReportsLocallyAppliedRequests) {
   std::vector<Sent> sent = send({"a", "b"});
   tell_listener(sent[0]);
-  queue_->give_up();
-  EXPECT_EQ(queue_->drain(10s), left_behind(1, 0, /*persisted=*/1));
+  EXPECT_EQ(queue_->drain(0s), left_behind(1, 0, /*persisted=*/1));
   EXPECT_THAT(
       told_.lines(),
       ElementsAre("a applied",

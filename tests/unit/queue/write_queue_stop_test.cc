@@ -68,31 +68,20 @@ TEST_F(FullWriteQueueTest, RequestsAppliedDuringDrainAreNotReported) {
   second.apply();
 }
 
-TEST_F(FullWriteQueueTest, GiveUpEndsDrain) {
-  std::thread waiting([&] { EXPECT_EQ(queue_->drain(10s), left_behind(3, 4)); });
-  clock_.await_sleeper(clock_.now() + 10s);
-  queue_->give_up();
-  waiting.join();
-  flight_->apply();
-}
-
-TEST_F(FullWriteQueueTest, DrainAfterGiveUpDoesNotWait) {
-  queue_->give_up();
-  EXPECT_EQ(queue_->drain(10s), left_behind(3, 4));
+TEST_F(FullWriteQueueTest, DrainWithoutPatienceDoesNotWait) {
+  EXPECT_EQ(queue_->drain(0s), left_behind(3, 4));
   flight_->apply();
 }
 
 // The target may be closed by then.
 TEST_F(FullWriteQueueTest, NothingIsSentOnceTheQueueWasDrained) {
-  queue_->give_up();
-  queue_->drain(10s);
+  queue_->drain(0s);
   flight_->apply();
   EXPECT_FALSE(target_.try_take().has_value());
 }
 
 TEST_F(FullWriteQueueTest, NothingIsSentAgainOnceTheQueueWasDrained) {
-  queue_->give_up();
-  queue_->drain(10s);
+  queue_->drain(0s);
   flight_->fail(Code::kNoLeader);
   clock_.advance(1s);
   queue_.reset();
@@ -115,8 +104,7 @@ TEST_F(WriteQueueTest, RefusedRetryOfUnknownAttemptIsInDoubt) {
   clock_.advance(1s);
   target_.take().fail(Code::kNoLeader);
   push_and_wait("b");
-  queue_->give_up();
-  EXPECT_EQ(queue_->drain(10s), left_behind(1, 1));
+  EXPECT_EQ(queue_->drain(0s), left_behind(1, 1));
   EXPECT_THAT(told_.lines(), ElementsAre(kInDoubt, kNotStored));
 }
 
@@ -125,8 +113,7 @@ TEST_F(WriteQueueTest, RequestRefusedByAllAttemptsIsNotStored) {
   target_.take().fail(Code::kNoLeader);
   clock_.advance(1s);
   target_.take().fail(Code::kNotLeader);
-  queue_->give_up();
-  EXPECT_EQ(queue_->drain(10s), left_behind(0, 1));
+  EXPECT_EQ(queue_->drain(0s), left_behind(0, 1));
   EXPECT_THAT(told_.lines(), ElementsAre(kNotStored));
 }
 
@@ -135,8 +122,7 @@ TEST_F(WriteQueueTest, DrainOfUnusedQueueReportsNothing) {
 }
 
 TEST_F(FullWriteQueueTest, DrainUnregistersListener) {
-  queue_->give_up();
-  queue_->drain(10s);
+  queue_->drain(0s);
   EXPECT_EQ(target_.listener(), nullptr);
   flight_->apply();
 }
