@@ -14,6 +14,8 @@
 #include "api/http/request_options.h"
 #include "api/http/routing/pending_request.h"
 #include "api/http/sql/statements_body.h"
+#include "api/results/column_format.h"
+#include "common/base/check.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
@@ -91,26 +93,15 @@ Result<std::optional<std::string>> owner_of_letters(LocalNode& node, const net::
 
 // Writes a value as /db/execute reads it.
 void append_parameter(Bytes& to, const sqlite::ValueView& value) {
-  const std::size_t begin = to.size();
-  switch (value.type) {
-    case sqlite::ValueType::kNull:
-      to += "null";
-      return;
-    case sqlite::ValueType::kInteger:
-      return append_json_integer(to, value.integer);
-    case sqlite::ValueType::kReal:
-      append_json_real(to, value.real);  // it came from JSON, so it is finite
-      if (to.find_first_of(".e", begin) == Bytes::npos) to += ".0";
-      return;
-    case sqlite::ValueType::kText:
-      return append_json_string(to, value.bytes);
-    case sqlite::ValueType::kBlob:
-      to += "\"x'";
-      for (const unsigned char byte : value.bytes)
-        fmt::format_to(std::back_inserter(to), "{:02x}", byte);
-      to += "'\"";
-      return;
+  if (value.type != sqlite::ValueType::kBlob) {
+    CHECK(
+        results::ColumnFormat("", /*verbatim=*/true).append(to, value, /*blob_array=*/false).ok());
+    return;
   }
+  to += "\"x'";
+  for (const unsigned char byte : value.bytes)
+    fmt::format_to(std::back_inserter(to), "{:02x}", byte);
+  to += "'\"";
 }
 
 Bytes statements_json(BytesView request) {
