@@ -56,10 +56,6 @@ class Counters {
     values_[static_cast<std::size_t>(counter)].fetch_add(by, std::memory_order_relaxed);
   }
 
-  [[nodiscard]] std::uint64_t value(Counter counter) const noexcept {
-    return values_[static_cast<std::size_t>(counter)].load(std::memory_order_relaxed);
-  }
-
   void add(StoreCounter counter) noexcept {
     of_store_[static_cast<std::size_t>(counter)].fetch_add(1, std::memory_order_relaxed);
   }
