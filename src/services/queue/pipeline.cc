@@ -114,7 +114,7 @@ std::deque<Pipeline::InFlightBatch>::iterator Pipeline::find(std::uint64_t first
                       [&](const InFlightBatch& each) { return each.first == first; });
 }
 
-void Pipeline::applied_here(std::uint64_t first, BatchOutcome outcome) {
+void Pipeline::applied_here(std::uint64_t first, replica::Applied outcome) {
   const auto flight = find(first);
   // A leader that is short of disk space may split a batch. Only its answer has all results then.
   if (flight == in_flight_.end() || outcome.results.size() != flight->requests.size()) return;
@@ -122,8 +122,8 @@ void Pipeline::applied_here(std::uint64_t first, BatchOutcome outcome) {
   committed_ = std::max(committed_, flight->last());
 }
 
-std::optional<Pipeline::CompletedBatch> Pipeline::applied(std::uint64_t first, BatchOutcome told,
-                                                          TimePoint now) {
+std::optional<Pipeline::CompletedBatch> Pipeline::applied(std::uint64_t first,
+                                                          replica::Applied told, TimePoint now) {
   const auto flight = find(first);
   if (flight == in_flight_.end()) return std::nullopt;
   return complete(flight, flight->here ? std::move(*flight->here) : std::move(told), now);
@@ -135,7 +135,7 @@ std::optional<Pipeline::CompletedBatch> Pipeline::take_applied_here(TimePoint no
 }
 
 Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator flight,
-                                            BatchOutcome outcome, TimePoint now) {
+                                            replica::Applied outcome, TimePoint now) {
   // All earlier batches are applied too, even if their answers come later.
   applied_ = std::max(applied_, flight->last());
   committed_ = std::max(committed_, applied_);
@@ -155,7 +155,7 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   return completed;
 }
 
-void Pipeline::adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome) {
+void Pipeline::adapt_to_deferrals(std::size_t bytes, const replica::Applied& outcome) {
   constexpr std::size_t kGrowthBytesMin = 1024;
   // A replayed result names the entry of the original request.
   const bool was_deferred =

@@ -12,8 +12,8 @@
 #include "common/base/status.h"
 #include "services/queue/batcher.h"
 #include "storage/command/level.h"
-#include "storage/command/result.h"
 #include "storage/raft/types.h"
+#include "storage/replica/write.h"
 
 namespace rqlite::queue {
 
@@ -52,16 +52,10 @@ class Pipeline {
     bool is_repeated = false;  // `batch` was sent before
   };
 
-  // The results of a batch.
-  struct BatchOutcome {
-    raft::Index index;
-    std::vector<command::RequestResult> results;
-  };
-
   // A batch that was applied.
   struct CompletedBatch {
     std::vector<Request> requests;
-    BatchOutcome outcome;
+    replica::Applied outcome;
     std::chrono::nanoseconds took{};  // since it was added
   };
 
@@ -98,11 +92,11 @@ class Pipeline {
 
   // This node has applied the batch, so it is committed. It stays until the leader has applied it
   // too, because a client that reads from the leader might miss it.
-  void applied_here(std::uint64_t first, BatchOutcome outcome);
+  void applied_here(std::uint64_t first, replica::Applied outcome);
   // The leader has applied the batch, with the results `told`: removes and returns it. Nullopt if
   // it was removed before. Results that this node saw itself take precedence, because a repeated
   // batch may get less complete ones.
-  [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, BatchOutcome told,
+  [[nodiscard]] std::optional<CompletedBatch> applied(std::uint64_t first, replica::Applied told,
                                                       TimePoint now);
   enum class Failure : std::uint8_t {
     kNoOutage,  // the batch has followed another one, or is completed already
@@ -147,10 +141,10 @@ class Pipeline {
     TimePoint taken;
     bool awaits_answer = false;  // false: it must be sent
     bool in_vain = false;        // this batch or an earlier one has failed since the last attempt
-    std::optional<BatchOutcome> here;  // set if this node has applied it
-    bool asks = false;                 // the last attempt only asked whether the leader has, too
-    bool in_doubt = false;             // an earlier attempt may have stored it
-    std::string refusal;               // if not empty, its requests only fail with it
+    std::optional<replica::Applied> here;  // set if this node has applied it
+    bool asks = false;      // the last attempt only asked whether the leader has, too
+    bool in_doubt = false;  // an earlier attempt may have stored it
+    std::string refusal;    // if not empty, its requests only fail with it
     std::size_t statements = 0;
     bool was_sent = false;
     bool was_first = false;  // at the last attempt
@@ -162,9 +156,9 @@ class Pipeline {
   // The position of the next batch to send; nullopt if there is none.
   [[nodiscard]] std::optional<std::size_t> first_unsent() const;
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
-  CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, BatchOutcome outcome,
+  CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, replica::Applied outcome,
                           TimePoint now);
-  void adapt_to_deferrals(std::size_t bytes, const BatchOutcome& outcome);
+  void adapt_to_deferrals(std::size_t bytes, const replica::Applied& outcome);
   void count_unexecuted(TimePoint now);
 
   const Limits limits_;

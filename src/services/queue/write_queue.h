@@ -150,9 +150,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] const Batcher::Limits& limits() const { return limits_.waiting; }
 
  private:
-  // Passes the target's answer to the queue.
-  class Answer;
-
   void work_in_memory() EXCLUDES(mutex_);
   // Blocks until there is work. Returns false when stopping.
   bool wait_for_work() EXCLUDES(mutex_);
@@ -186,8 +183,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void on_spooler_progress(std::vector<Request> requests, const Replay::Progress& replay) override
       EXCLUDES(mutex_);
 
-  void on_applied(std::uint64_t first, raft::Index index,
-                  std::vector<command::RequestResult> results) EXCLUDES(mutex_);
+  void on_applied(std::uint64_t first, replica::Applied outcome) EXCLUDES(mutex_);
   // A finished batch whose waiters must be called.
   struct CompletedBatch {
     Pipeline::CompletedBatch completed;

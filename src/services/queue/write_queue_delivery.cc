@@ -8,19 +8,6 @@
 
 namespace rqlite::queue {
 
-class WriteQueue::Answer final : public replica::WriteCallback {
- public:
-  Answer(WriteQueue& queue, std::uint64_t first) : queue_(queue), first_(first) {}
-  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    queue_.on_applied(first_, index, std::move(results));
-  }
-  void failed(const Status& why) override { queue_.on_failed(first_, why); }
-
- private:
-  WriteQueue& queue_;
-  const std::uint64_t first_;
-};
-
 void WriteQueue::send_due() {
   bool wake = false;
   {
@@ -31,7 +18,9 @@ void WriteQueue::send_due() {
     sending_ = true;
     while (std::optional<Pipeline::Send> send = next_to_send()) {
       const std::uint64_t first = send->first;
-      auto answer = std::make_unique<Answer>(*this, first);
+      auto answer = replica::on_outcome([this, first](Result<replica::Applied> outcome) {
+        outcome.ok() ? on_applied(first, *std::move(outcome)) : on_failed(first, outcome.error());
+      });
       mutex_.unlock();
       if (send->stored_at) {
         target_.confirm(*send->stored_at, std::move(answer));
@@ -77,13 +66,12 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   return pipeline_.next_to_send(now, level);
 }
 
-void WriteQueue::on_applied(std::uint64_t first, raft::Index index,
-                            std::vector<command::RequestResult> results) {
+void WriteQueue::on_applied(std::uint64_t first, replica::Applied outcome) {
   std::optional<CompletedBatch> answers;
   {
     MutexLock lock(mutex_);
     std::optional<Pipeline::CompletedBatch> completed =
-        pipeline_.applied(first, {index, std::move(results)}, clock_.now());
+        pipeline_.applied(first, std::move(outcome), clock_.now());
     if (!completed) return;
     answers = begin_answers(std::move(*completed));
   }

@@ -147,8 +147,7 @@ TEST_F(PipelineTest, BatchBehindADeferredOneWaitsForItAndShowsNoOutage) {
 TEST_F(PipelineTest, DeferralLeavesOneBatchOfHalfTheSizeInFlight) {
   const auto apply_in_parts = [this](const std::string& batch, command::RequestResult::Key key) {
     add_and_send({batch});
-    Pipeline::BatchOutcome outcome{raft::Index(8),
-                                   std::vector<command::RequestResult>(batch.size())};
+    replica::Applied outcome{raft::Index(8), std::vector<command::RequestResult>(batch.size())};
     outcome.results.front().index = 7;
     outcome.results.front().key = key;
     ASSERT_TRUE(pipeline_.applied(first_of_[batch], std::move(outcome), now()).has_value());
