@@ -36,9 +36,6 @@ struct Question {
   RequestOptions options;
   std::shared_ptr<net::Reply> reply;
   const LocalNode* node;
-  replica::Database* database;
-  replica::ClusterMember* member;
-  queue::WriteQueue* queue;
   std::optional<std::string> node_id;  // of the queue's node; nullopt: this node
   std::uint64_t number = 0;
   std::uint64_t ticket = 0;  // of the wait; connection's thread only
@@ -73,8 +70,8 @@ net::Response failed(const Question& asked, BytesView kept) {
 // The result that this node's store knows, or else the state `otherwise`.
 net::Response verdict(const Question& asked, std::string_view otherwise = "unknown") {
   const dedup::QueueSessions::Verdict verdict =
-      asked.node_id ? asked.database->verdict(*asked.node_id, asked.number)
-                    : asked.database->verdict(asked.number);
+      asked.node_id ? asked.node->database().verdict(*asked.node_id, asked.number)
+                    : asked.node->database().verdict(asked.number);
   switch (verdict.state) {
     case QueueState::kApplied:
       return state_of(asked, "applied");
@@ -83,14 +80,15 @@ net::Response verdict(const Question& asked, std::string_view otherwise = "unkno
     case QueueState::kUnknown:
       break;
   }
-  const bool may_be_elsewhere = !asked.node_id && asked.member->membership().entries().size() > 1;
+  const bool may_be_elsewhere =
+      !asked.node_id && asked.node->member().membership().entries().size() > 1;
   const bool is_unknown = otherwise == "unknown";
   return state_of(asked, otherwise, Bytes(is_unknown && may_be_elsewhere ? kAskOfNode : ""));
 }
 
 Progress progress(const Question& asked) {
   // The queue knows only requests that this node accepted since its start, or found in its spool.
-  return asked.node_id ? Progress::kUnknown : asked.queue->progress(asked.number);
+  return asked.node_id ? Progress::kUnknown : asked.node->queue()->progress(asked.number);
 }
 
 net::Response answer_question(const Question& asked) {
@@ -103,7 +101,7 @@ net::Response answer_question(const Question& asked) {
       return state_of(asked, "persisted");
     case Progress::kSettled:
       // The leader has applied it, but this node may not have yet.
-      if (asked.database->applied_index() < asked.queue->applied_index()) {
+      if (asked.node->database().applied_index() < asked.node->queue()->applied_index()) {
         return verdict(asked, "persisted");
       }
       break;
@@ -116,15 +114,15 @@ net::Response answer_question(const Question& asked) {
 // Runs when the queue has settled the request, or shuts down.
 void answer_settled(const std::shared_ptr<Question>& asked, std::chrono::nanoseconds patience) {
   if (progress(*asked) != Progress::kSettled) return asked->reply->send(answer_question(*asked));
-  asked->database->when_applied(
-      asked->queue->applied_index(), patience, [asked](const Status& here) {
+  asked->node->database().when_applied(
+      asked->node->queue()->applied_index(), patience, [asked](const Status& here) {
         asked->reply->send(here.ok() ? verdict(*asked) : state_of(*asked, "persisted"));
       });
 }
 
-void answer_when_settled(std::shared_ptr<Question> asked, std::chrono::nanoseconds timeout) {
+void answer_when_settled(const std::shared_ptr<Question>& asked, std::chrono::nanoseconds timeout) {
   net::Reply& reply = *asked->reply;
-  queue::WriteQueue* queue = asked->queue;
+  queue::WriteQueue* queue = asked->node->queue();
   auto stop_waiting = [queue](const Question& question) {
     if (question.ticket != 0) queue->stop_waiting(question.ticket);
   };
@@ -138,12 +136,9 @@ void answer_when_settled(std::shared_ptr<Question> asked, std::chrono::nanosecon
                      stop_waiting(*waiting);
                      return with_node(queue_wait_timeout(waiting->number), *waiting->node);
                    });
-  // The queue's callback owns the question until it is answered. It may run before when_settled()
-  // returns, so `until_asked` keeps the question until `ticket` is set.
-  Question& question = *asked;
-  const std::shared_ptr<Question> until_asked = asked;
-  question.ticket = queue->when_settled(
-      question.number, [asked = std::move(asked), timeout] { answer_settled(asked, timeout); });
+  // The queue's callback owns the question until it is answered.
+  asked->ticket =
+      queue->when_settled(asked->number, [asked, timeout] { answer_settled(asked, timeout); });
 }
 
 // The newest failures, for users without sequence numbers.
@@ -230,9 +225,8 @@ void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   const bool seeks_owner = !parameters.has("node") && !is_own_number(node, *number);
   const std::optional<std::string> other =
       seeks_owner ? other_node_with(node, *number) : other_node_named(node, parameters);
-  auto asked = std::make_shared<Question>(Question{RequestOptions(parameters, node.counters()),
-                                                   reply, &node, &node.database(), &node.member(),
-                                                   node.queue(), other, *number});
+  const auto asked = std::make_shared<Question>(
+      Question{RequestOptions(parameters, node.counters()), reply, &node, other, *number});
   // Only the accepting node knows a request that is not executed yet.
   if (other && node.database().verdict(*other, *number).state == QueueState::kUnknown) {
     const Nanos waits =
@@ -244,7 +238,7 @@ void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   const bool is_known = progress(*asked) == Progress::kReplaying &&
                         node.database().verdict(*number).state != QueueState::kUnknown;
   if (!asked->node_id && !is_known && parameters.has("wait")) {
-    return answer_when_settled(std::move(asked), parameters.duration("timeout", kDefaultTimeout));
+    return answer_when_settled(asked, parameters.duration("timeout", kDefaultTimeout));
   }
   asked->reply->send(answer_question(*asked));
 }
