@@ -110,8 +110,7 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_
 }
 
 std::deque<Pipeline::InFlightBatch>::iterator Pipeline::find(std::uint64_t first) {
-  return std::find_if(in_flight_.begin(), in_flight_.end(),
-                      [&](const InFlightBatch& each) { return each.first == first; });
+  return std::ranges::find(in_flight_, first, &InFlightBatch::first);
 }
 
 void Pipeline::applied_here(std::uint64_t first, replica::Applied outcome) {
@@ -206,9 +205,7 @@ bool Pipeline::is_applied_here() const {
 
 std::vector<Request> Pipeline::take_all() {
   std::vector<Request> left;
-  for (InFlightBatch& each : in_flight_) {
-    for (Request& request : each.requests) left.push_back(std::move(request));
-  }
+  for (InFlightBatch& each : in_flight_) std::ranges::move(each.requests, std::back_inserter(left));
   in_flight_.clear();
   requests_ = bytes_ = unexecuted_bytes_ = statements_ = 0;
   return left;
