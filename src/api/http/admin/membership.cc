@@ -23,16 +23,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The members and their leader, as this node knows them at the start of a request.
-struct Roster {
-  raft::RaftId leader;  // RaftId(): none
-  replica::Membership members;
-};
-
-Roster roster_of(const LocalNode& node) {
-  return {.leader = node.member().leader_id(), .members = node.member().membership()};
-}
-
 using Nodes = std::map<std::string, JsonTree>;  // by node id
 
 // A member as clients see it: its entry in the membership and, if it answered, its own report.
@@ -130,9 +120,9 @@ void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
     return reply->send(net::Response::text(503, "store nodes: store not open"));
   }
   const net::Parameters& parameters = request.parameters;
-  const Roster roster = roster_of(node);
+  const raft::RaftId leader = node.member().leader_id();
+  const replica::Membership members = node.member().membership();
   const bool all = parameters.has("nonvoters");
-  const replica::Membership members = all ? roster.members : roster.members.voting();
   auto then = [reply = std::move(reply), pretty = parameters.has("pretty"),
                list = parameters.text("ver", "") == "2"](Nodes nodes) {
     JsonTree tree;
@@ -145,20 +135,21 @@ void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
     }
     reply->send(answer(pretty, tree));
   };
-  std::make_shared<Roll>(members, roster.leader, std::move(then))
+  std::make_shared<Roll>(all ? members : members.voting(), leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
 void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply) {
   const auto none = [&reply] { reply->send(json_failure(503, "leader not found")); };
   if (!node.is_open()) return none();
-  const Roster roster = roster_of(node);
-  if (!roster.members.contains(roster.leader)) return none();
+  const raft::RaftId leader = node.member().leader_id();
+  const replica::Membership members = node.member().membership();
+  if (!members.contains(leader)) return none();
   const net::Parameters& parameters = request.parameters;
   auto then = [reply, pretty = parameters.has("pretty")](const Nodes& nodes) {
     reply->send(answer(pretty, nodes.begin()->second));
   };
-  std::make_shared<Roll>(roster.members.only(roster.leader), roster.leader, std::move(then))
+  std::make_shared<Roll>(members.only(leader), leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
 }
 
