@@ -19,7 +19,6 @@
 #define TRY_ACQUIRE(...) RQLITE_THREAD_ANNOTATION(try_acquire_capability(__VA_ARGS__))
 #define RELEASE(...) RQLITE_THREAD_ANNOTATION(release_capability(__VA_ARGS__))
 #define EXCLUDES(...) RQLITE_THREAD_ANNOTATION(locks_excluded(__VA_ARGS__))
-#define NO_THREAD_SAFETY_ANALYSIS RQLITE_THREAD_ANNOTATION(no_thread_safety_analysis)
 
 namespace rqlite {
 
