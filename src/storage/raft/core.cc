@@ -59,7 +59,7 @@ void write_log(std::uint8_t level, RaftSlice text) {
 
 }  // namespace
 
-Core::Builder::Builder(const Options& options, const Snapshot& snapshot) : core_(new Core()) {
+Core::Builder::Builder(const Options& options, const Snapshot& snapshot) {
   const RaftCoreConfig config{
       .id = options.id.value(),
       .applied = snapshot.index.value(),
@@ -91,15 +91,12 @@ void Core::Builder::restart() { raft_core_builder_restart(builder_); }
 
 std::unique_ptr<Core> Core::Builder::start(const HardState& hard_state) {
   CHECK(builder_ != nullptr);
-  core_->core_ = raft_core_start(
-      std::exchange(builder_, nullptr),
-      {hard_state.term.value(), hard_state.vote.value(), hard_state.commit.value()});
-  return std::move(core_);
+  const RaftHardState state{hard_state.term.value(), hard_state.vote.value(),
+                            hard_state.commit.value()};
+  return std::unique_ptr<Core>(new Core(raft_core_start(std::exchange(builder_, nullptr), state)));
 }
 
-Core::~Core() {
-  if (core_ != nullptr) raft_core_free(core_);
-}
+Core::~Core() { raft_core_free(core_); }
 
 void Core::tick() { raft_core_tick(core_); }
 
@@ -141,7 +138,6 @@ std::optional<Core::Ready> Core::ready() {
   if (!raft_core_ready(core_, &raw)) return std::nullopt;
   Ready ready;
   ready.number = raw.number;
-  ready.must_sync = raw.must_sync;
   if (raw.hard_state_changed) {
     ready.hard_state = HardState{Term(raw.hard_state.term), RaftId(raw.hard_state.vote),
                                  Index(raw.hard_state.commit)};

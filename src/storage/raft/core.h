@@ -59,7 +59,6 @@ class Core {
     [[nodiscard]] std::unique_ptr<Core> start(const HardState& hard_state);
 
    private:
-    std::unique_ptr<Core> core_;
     RaftBuilder* builder_;
   };
 
@@ -76,7 +75,6 @@ class Core {
   // Work for the caller. The views are valid until the next call of ready().
   struct Ready {
     std::uint64_t number = 0;
-    bool must_sync = false;
     std::optional<HardState> hard_state;
     std::optional<Snapshot> snapshot;  // replaces the state machine and the log
     std::vector<EntryView> entries;    // to persist
@@ -178,9 +176,9 @@ class Core {
   [[nodiscard]] Index matched(RaftId peer) const;
 
  private:
-  Core() = default;
+  explicit Core(RaftCore* core) : core_(core) {}
 
-  RaftCore* core_ = nullptr;
+  RaftCore* const core_;
 };
 
 }  // namespace rqlite::raft
