@@ -8,8 +8,6 @@
 
 #include "common/base/check.h"
 
-#define XXH_INLINE_ALL
-
 namespace rqlite::raft {
 namespace {
 

@@ -39,8 +39,6 @@ SegmentLog::SegmentLog(FileSystem& files, Executor& executor, Options options)
              {options_.directory, options_.segment_bytes, options_.recycled_max,
               options_.first_segment_bytes}) {}
 
-SegmentLog::~SegmentLog() = default;
-
 Result<std::unique_ptr<SegmentLog>> SegmentLog::open(FileSystem& files, Executor& executor,
                                                      Options options, const Snapshot& snapshot,
                                                      Replay& to, Recovered& recovered) {

@@ -47,7 +47,6 @@ class SegmentLog final : public Log {
   static Result<std::unique_ptr<SegmentLog>> open(FileSystem& files, Executor& executor,
                                                   Options options, const Snapshot& snapshot,
                                                   Replay& to, Recovered& recovered);
-  ~SegmentLog() override;
 
   Status reserve(std::size_t entries, std::size_t bytes) override;
   bool has_room() override;
