@@ -77,14 +77,10 @@ std::uint64_t SpareSegment::wait() {
 }
 
 Result<Segment> SpareSegment::take() {
-  if (wait() == 0) {
-    MutexLock lock(mutex_);
-    return failure_.ok() ? Status(Code::kFailed, "no spare log segment was prepared") : failure_;
-  }
+  (void)wait();
   MutexLock lock(mutex_);
-  Segment taken = std::move(*spare_);
-  spare_.reset();
-  return taken;
+  if (spare_) return *std::exchange(spare_, std::nullopt);
+  return failure_.ok() ? Status(Code::kFailed, "no spare log segment was prepared") : failure_;
 }
 
 void SpareSegment::recycle(Segment segment) {
