@@ -18,7 +18,11 @@ class UpdateSchedule {
   explicit UpdateSchedule(std::chrono::nanoseconds delay) : delay_(delay) {}
 
   // Call this after each round.
-  void round_ended(TimePoint now, bool had_proposals, bool owes_update);
+  void round_ended(TimePoint now, bool had_proposals, bool owes_update) {
+    // Entries only put the update off, because setting its timer anew would wake the Raft thread.
+    const bool is_set = due_ != TimePoint::max();
+    if (is_set ? had_proposals : owes_update) due_ = now + delay_;
+  }
 
   // When the next update is due; TimePoint::max() if none is.
   [[nodiscard]] TimePoint due() const { return due_; }
