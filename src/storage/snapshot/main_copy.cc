@@ -10,16 +10,6 @@ namespace {
 
 constexpr std::uint64_t kPieceBytes = 1 << 20;
 
-Status copy_bytes(File& from, std::uint64_t size, File& to,
-                  const std::function<bool()>& is_wanted) {
-  return read_in_pieces(from, 0, size, kPieceBytes, "the database file",
-                        [&](std::uint64_t offset, BytesView piece) -> Status {
-                          if (!is_wanted()) return {Code::kUnavailable, "its reader has gone"};
-                          RETURN_IF_ERROR(to.write(offset, piece));
-                          return to.sync_data();
-                        });
-}
-
 }  // namespace
 
 Result<std::unique_ptr<File>> copy_main_file(FileSystem& files, const std::string& path, File& main,
@@ -45,7 +35,12 @@ Status copy_main_into(FileSystem& files, const std::string& path, File& copy, Fi
   }
   if (shares) return {};
   RETURN_IF_ERROR(copy.reserve(*size));
-  return copy_bytes(main, *size, copy, is_wanted);
+  const auto copy_piece = [&](std::uint64_t offset, BytesView piece) -> Status {
+    if (!is_wanted()) return {Code::kUnavailable, "its reader has gone"};
+    RETURN_IF_ERROR(copy.write(offset, piece));
+    return copy.sync_data();
+  };
+  return read_in_pieces(main, 0, *size, kPieceBytes, "the database file", copy_piece);
 }
 
 std::shared_ptr<File> UnreadCopies::watch(std::shared_ptr<UnreadCopies> unread,
