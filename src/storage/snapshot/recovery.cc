@@ -169,16 +169,14 @@ Result<SnapshotRecord> recover_database(FileSystem& files, const DatabaseFiles& 
   if (record->phase == SnapshotRecord::Phase::kReplace) {
     log("snapshot", "finishing the database replacement that was decided at index {}",
         record->index.to_string());
-    if (Status status = put_in_place(files, paths, record->replacement); !status.ok()) {
-      return status;
-    }
+    RETURN_IF_ERROR(put_in_place(files, paths, record->replacement));
     record->complete();
-    if (Status status = slot.replace(encode_snapshot_record(*record)); !status.ok()) return status;
+    RETURN_IF_ERROR(slot.replace(encode_snapshot_record(*record)));
   }
   RETURN_IF_ERROR(keeps_wal ? files.remove(paths.kept_wal()) : remove_wal(files, paths));
   if (!has_entries(*record)) {
     // The file may be incomplete. It is created again.
-    if (Status status = files.remove(paths.main()); !status.ok()) return status;
+    RETURN_IF_ERROR(files.remove(paths.main()));
   } else {
     Result<bool> exists = files.exists(paths.main());
     if (!exists.ok()) return exists.error();
