@@ -1,5 +1,7 @@
 #include "storage/sqlite/changes/write_summary.h"
 
+#include "common/base/text.h"
+
 namespace rqlite::sqlite {
 
 void add_name(Bytes& list, std::string_view name) {
@@ -14,11 +16,7 @@ void add_names(Bytes& list, BytesView more) {
     list = more;
     return;
   }
-  while (!more.empty()) {
-    const std::string_view name = more.substr(0, more.find('\0'));
-    add_name(list, name);
-    more.remove_prefix(name.size() + 1);
-  }
+  while (!more.empty()) add_name(list, take_until(more, '\0'));
 }
 
 }  // namespace rqlite::sqlite

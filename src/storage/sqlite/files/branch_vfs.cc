@@ -32,10 +32,7 @@ constexpr std::size_t kCopiedCountAt = 132;
 std::atomic<std::uint64_t> next_branch{1};
 
 bool is_memory_setting(std::string_view pragma) {
-  static constexpr std::array<std::string_view, 4> kNames{"cache_size", "cache_spill",
-                                                          "default_cache_size", "temp_store"};
-  return std::ranges::any_of(
-      kNames, [pragma](std::string_view each) { return equal_ignoring_case(pragma, each); });
+  return is_one_of(pragma, {"cache_size", "cache_spill", "default_cache_size", "temp_store"});
 }
 
 // The size of all temporary files of a branch. Thread-safe.

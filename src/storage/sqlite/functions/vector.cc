@@ -7,7 +7,6 @@
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
-#include <cstring>
 #include <numeric>
 #include <optional>
 #include <string>
@@ -23,13 +22,6 @@ using enum Vector::Type;
 
 constexpr std::size_t bytes_of(Vector::Type type) {
   return type == kFloat32 ? sizeof(float) : sizeof(double);
-}
-
-template <typename Number>
-Number load(const char* bytes) {
-  Number number;
-  std::memcpy(&number, bytes, sizeof number);
-  return number;
 }
 
 void append_number(Bytes& blob, double number, Vector::Type type) {
@@ -71,7 +63,8 @@ void for_each_dimension(const Vector& a, const Vector& b, const Add& add) {
   const auto add_lanes = [&](std::size_t first, std::size_t lanes) {
     for (std::size_t lane = 0; lane < lanes; lane++) {
       const std::size_t at = (first + lane) * sizeof(Number);
-      add(lane, load<Number>(a.numbers.data() + at), load<Number>(b.numbers.data() + at));
+      add(lane, load_number<Number>(a.numbers.data() + at),
+          load_number<Number>(b.numbers.data() + at));
     }
   };
   const std::size_t rest = a.dimensions() % kLanes;
@@ -126,7 +119,7 @@ std::size_t Vector::dimensions() const { return numbers.size() / bytes_of(type);
 
 double Vector::at(std::size_t index) const {
   const char* const bytes = numbers.data() + index * bytes_of(type);
-  return type == kFloat32 ? load<float>(bytes) : load<double>(bytes);
+  return type == kFloat32 ? load_number<float>(bytes) : load_number<double>(bytes);
 }
 
 Bytes Vector::to_blob(Type wanted) const {

@@ -2,8 +2,6 @@
 
 #include <sqlite3.h>
 
-#include <algorithm>
-#include <initializer_list>
 #include <string_view>
 
 #include "common/base/text.h"
@@ -26,27 +24,21 @@ bool reaches_into_process(std::string_view function) {
   return equal_ignoring_case(function, "fts3_tokenizer");
 }
 
-bool contains(std::initializer_list<std::string_view> names, std::string_view name) {
-  return std::ranges::any_of(
-      names, [name](std::string_view each) { return equal_ignoring_case(name, each); });
-}
-
 // Tables whose content depends on the connection or the host, and not on the database.
 bool tells_of_process(std::string_view table) {
-  return contains(
-      {"pragma_data_version", "pragma_database_list", "pragma_module_list", "pragma_function_list",
-       "pragma_collation_list", "pragma_busy_timeout", "pragma_cache_size", "pragma_cache_spill",
-       "pragma_mmap_size", "pragma_temp_store", "pragma_temp_store_directory", "pragma_threads",
-       "pragma_lock_status"},
-      table);
+  return is_one_of(
+      table, {"pragma_data_version", "pragma_database_list", "pragma_module_list",
+              "pragma_function_list", "pragma_collation_list", "pragma_busy_timeout",
+              "pragma_cache_size", "pragma_cache_spill", "pragma_mmap_size", "pragma_temp_store",
+              "pragma_temp_store_directory", "pragma_threads", "pragma_lock_status"});
 }
 
 // Tables whose content depends on where the rows lie in the file. Members may have equal rows in
 // files of different sizes. What PRAGMA optimize does depends on earlier statements of the
 // connection.
 bool tells_of_layout(std::string_view table) {
-  return contains({"pragma_page_count", "pragma_freelist_count", "pragma_optimize", "dbstat"},
-                  table);
+  return is_one_of(table,
+                   {"pragma_page_count", "pragma_freelist_count", "pragma_optimize", "dbstat"});
 }
 
 // Tables that the planner reads: the schema, and statistics.
@@ -61,9 +53,8 @@ bool is_local_column(std::string_view table, std::string_view column) {
   // It writes, so all members must run it alike.
   if (equal_ignoring_case(table, "pragma_optimize")) return false;
   return is_hidden_from_writes(table) ||
-         contains({"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
-                   "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"},
-                  table);
+         is_one_of(table, {"pragma_compile_options", "pragma_integrity_check", "pragma_quick_check",
+                           "pragma_schema_version", "pragma_max_page_count", "pragma_query_only"});
 }
 
 // The table or view of the main database that an action changes or defines; null: none.
@@ -228,7 +219,7 @@ int Authorizer::authorize(int action, const char* first, const char* second, con
                                                                                       : SQLITE_OK;
     case SQLITE_FUNCTION:
       last_.reads_local |=
-          contains({"sqlite_compileoption_get", "sqlite_compileoption_used"}, second);
+          is_one_of(second, {"sqlite_compileoption_get", "sqlite_compileoption_used"});
       local_read_ |= last_.reads_local;
       return reaches_into_process(second) ? SQLITE_DENY : SQLITE_OK;
     case SQLITE_READ:

@@ -31,8 +31,8 @@ int authorize(void* edits_schema, int action, const char* first, const char* sec
   switch (action) {
     case SQLITE_UPDATE:
     case SQLITE_DELETE:
-      *static_cast<bool*>(edits_schema) |= equal_ignoring_case(first, "sqlite_master") ||
-                                           equal_ignoring_case(first, "sqlite_temp_master");
+      *static_cast<bool*>(edits_schema) |=
+          is_one_of(first, {"sqlite_master", "sqlite_temp_master"});
       return SQLITE_OK;
     case SQLITE_ATTACH:
     case SQLITE_DETACH:
@@ -59,8 +59,7 @@ bool is_lost_in_dump(std::string_view sql, bool has_edited_schema) {
   if (equal_ignoring_case(verb, "drop")) return !has_edited_schema;
   if (!equal_ignoring_case(verb, "pragma")) return false;
   const sql::Pragma pragma = sql::read_pragma(scanner);
-  return pragma.has_value && (equal_ignoring_case(pragma.name, "user_version") ||
-                              equal_ignoring_case(pragma.name, "application_id"));
+  return pragma.has_value && is_one_of(pragma.name, {"user_version", "application_id"});
 }
 
 // Returns the statements that the real database must run before the dump.
