@@ -128,9 +128,7 @@ class Reader {
     const std::size_t begin = at();
     for (; !token_.empty(); advance()) {
       if (depth_ != 0 || before_is_distinct_) continue;
-      for (std::string_view word : words) {
-        if (equal_ignoring_case(token_, word)) return sql_.substr(begin, at() - begin);
-      }
+      if (is_one_of(token_, words)) return sql_.substr(begin, at() - begin);
     }
     return sql_.substr(begin);
   }
@@ -157,13 +155,10 @@ class Reader {
 };
 
 // Returns the first column of the rows of `sql`.
-std::vector<std::string> names_in(Connection& connection, const std::string& text, Error& error) {
+std::vector<std::string> names_in(Connection& connection, std::string_view sql, Error& error) {
   std::vector<std::string> names;
-  std::string_view sql = text;
-  Statement statement = connection.prepare(sql, false, error);
-  while (error.ok() && statement.step(error) == Statement::Step::kRow) {
-    names.emplace_back(statement.column(0).bytes);
-  }
+  error = connection.for_each_row(
+      sql, [&names](const Statement& row) { names.emplace_back(row.column(0).bytes); });
   return names;
 }
 
@@ -226,16 +221,9 @@ std::string mentions_of_parameters(std::string_view part) {
 std::optional<std::string> rewrite_limited_change(Connection& connection, std::string_view sql,
                                                   std::size_t& end, Error& error) {
   sql::Scanner scanner(sql);
-  end = sql.size();
-  std::string_view statement = sql;
-  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    if (token != ";") continue;
-    const auto at = static_cast<std::size_t>(token.data() - sql.data());
-    statement = sql.substr(0, at);
-    end = at + 1;
-    break;
-  }
-  const std::string text = with_numbered_parameters(statement);
+  const bool has_semicolon = scanner.skip_statement();
+  end = scanner.place();
+  const std::string text = with_numbered_parameters(sql.substr(0, has_semicolon ? end - 1 : end));
   Parts parts;
   if (!Reader(text).read(parts)) return std::nullopt;
   if (parts.has_from) {
