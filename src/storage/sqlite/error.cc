@@ -12,10 +12,6 @@ namespace {
 Fault fault_of(int extended, int system_error, bool cannot_write,
                const EntryVfs::Trouble& trouble) {
   switch (extended & 0xff) {
-    case SQLITE_OK:
-    case SQLITE_ROW:
-    case SQLITE_DONE:
-      return Fault::kNone;
     case SQLITE_INTERRUPT:
       return Fault::kInterrupt;
     case SQLITE_READONLY:
