@@ -12,13 +12,7 @@ namespace rqlite::sqlite {
 
 Statement::~Statement() { sqlite3_finalize(statement_); }
 
-Statement::Statement(Statement&& other) noexcept
-    : connection_(other.connection_),
-      statement_(std::exchange(other.statement_, nullptr)),
-      is_local_(other.is_local_),
-      table_(std::move(other.table_)),
-      tables_(std::move(other.tables_)),
-      changes_before_(other.changes_before_) {}
+Statement::Statement(Statement&& other) noexcept { *this = std::move(other); }
 
 Statement& Statement::operator=(Statement&& other) noexcept {
   std::swap(connection_, other.connection_);
