@@ -237,22 +237,6 @@ Result<Database> open_untrusted(const std::string& path, bool is_written, const 
   return database;
 }
 
-Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
-                     const Extensions& extensions) {
-  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
-  if (!database.ok()) return database.error();
-  sqlite3* const opened = database->get();
-  std::string fault;
-  const int code = find_edited_row(opened, fault);
-  if (code != SQLITE_OK) return status_of_check(opened, code, path);
-  if (!fault.empty()) return invalid_data(fault);
-
-  const Status checked = run_check(
-      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
-  return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
-                                         : checked;
-}
-
 struct IndexRepair {
   std::string name;
   std::string sql;  // builds the index again, or drops it
@@ -326,7 +310,18 @@ Status check_file(FileSystem& files, const std::string& path, CheckDepth depth,
                   const char* base_vfs, const Extensions& extensions) {
   RETURN_IF_ERROR(check_header(files, path, depth == CheckDepth::kHeader));
   if (depth == CheckDepth::kHeader) return {};
-  return check_content(path, depth, base_vfs, extensions);
+  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+  if (!database.ok()) return database.error();
+  sqlite3* const opened = database->get();
+  std::string fault;
+  const int code = find_edited_row(opened, fault);
+  if (code != SQLITE_OK) return status_of_check(opened, code, path);
+  if (!fault.empty()) return invalid_data(fault);
+
+  const Status checked = run_check(
+      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
+  return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
+                                         : checked;
 }
 
 }  // namespace rqlite::sqlite

@@ -203,7 +203,9 @@ class Dump {
     } else if (table.without_rowid) {
       // An index with all columns may be faster to read, but has another order.
       std::string key;
-      error = primary_key_index(name, key);
+      error = read("PRAGMA main.index_list(" + name + ")", [&key](const Statement& row) {
+        if (row.column(3).bytes == "pk") key = row.column(1).bytes;
+      });
       if (!error.ok()) return error;
       if (!key.empty()) source += " INDEXED BY " + sql::quoted_name(key);
     } else {
@@ -228,12 +230,6 @@ class Dump {
     Error error;
     const Statement never_run = connection_.prepare(rest, false, error);
     return error.ok();
-  }
-
-  Error primary_key_index(const std::string& table, std::string& index) {
-    return read("PRAGMA main.index_list(" + table + ")", [&index](const Statement& row) {
-      if (row.column(3).bytes == "pk") index = row.column(1).bytes;
-    });
   }
 
   Error write_rest() {

@@ -36,17 +36,6 @@ std::string exact_real(double value) {
   return text + ")";
 }
 
-// Puts `text` between two `quote` characters, and doubles those in it.
-std::string between(std::string_view text, char quote) {
-  std::string quoted(1, quote);
-  for (const char c : text) {
-    if (c == quote) quoted += quote;
-    quoted += c;
-  }
-  quoted += quote;
-  return quoted;
-}
-
 }  // namespace
 
 SqlWriter::SqlWriter(Connection& connection, const TextSink& sink)
@@ -168,6 +157,10 @@ void SqlWriter::flush() {
   piece_.clear();
 }
 
-std::string quoted_text(std::string_view text) { return between(text, '\''); }
+std::string quoted_text(std::string_view text) {
+  std::string quoted = "'";
+  for (const char c : text) quoted.append(c == '\'' ? 2 : 1, c);
+  return quoted + "'";
+}
 
 }  // namespace rqlite::sqlite
