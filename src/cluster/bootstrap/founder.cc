@@ -57,9 +57,9 @@ Result<std::unique_ptr<Founder>> Founder::open(Options options, FileSystem& file
   if (!exists.ok()) return exists.error();
   if (!*exists) return made;
   MutexLock lock(made->mutex_);
-  Result<SlotFile> slot = SlotFile::open(files, made->path_, FoundingVote::encode({}));
+  Result<SlotFile> slot = SlotFile::open(files, made->path_, encode_vote_state({}));
   if (!slot.ok()) return slot.error();
-  std::optional<FoundingVote::State> state = FoundingVote::decode(slot->value());
+  std::optional<FoundingVote::State> state = decode_vote_state(slot->value());
   if (!state) return Status(Code::kFailed, made->path_ + " does not hold a vote on a cluster");
   made->slot_.emplace(std::move(*slot));
   made->vote_ = FoundingVote(std::move(*state));
@@ -135,9 +135,9 @@ Result<FoundingVote::Answer> Founder::vote(const FoundingRequest& request,
 }
 
 Status Founder::keep(const FoundingVote& vote) {
-  const Bytes value = FoundingVote::encode(vote.state());
+  const Bytes value = encode_vote_state(vote.state());
   if (!slot_) {
-    Result<SlotFile> slot = SlotFile::open(files_, path_, FoundingVote::encode({}));
+    Result<SlotFile> slot = SlotFile::open(files_, path_, encode_vote_state({}));
     if (!slot.ok()) return slot.error();
     slot_.emplace(std::move(*slot));
   }

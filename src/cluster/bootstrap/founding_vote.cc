@@ -1,7 +1,5 @@
 #include "cluster/bootstrap/founding_vote.h"
 
-#include "cluster/bootstrap/founding_messages.h"
-
 namespace rqlite::bootstrap {
 
 FoundingVote::Answer FoundingVote::granted(std::string_view own_cluster) const {
@@ -49,12 +47,6 @@ void FoundingVote::learn(std::string_view cluster_id, Verdict verdict) {
       state_ = {state_.promised, {}, {}, false};
       return;
   }
-}
-
-Bytes FoundingVote::encode(const State& state) { return encode_vote_state(state); }
-
-std::optional<FoundingVote::State> FoundingVote::decode(BytesView bytes) {
-  return decode_vote_state(bytes);
 }
 
 }  // namespace rqlite::bootstrap

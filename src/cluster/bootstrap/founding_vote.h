@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "common/base/bytes.h"
 #include "storage/command/level.h"
 #include "storage/raft/types.h"
 #include "storage/snapshot/snapshot_record.h"
@@ -85,8 +84,6 @@ class FoundingVote {
 
     friend bool operator==(const State&, const State&) = default;
   };
-  static Bytes encode(const State& state);
-  static std::optional<State> decode(BytesView bytes);  // nullopt: invalid
 
   struct Answer {
     enum class Kind {

@@ -36,7 +36,7 @@ TEST_F(FounderTest, VoteSurvivesRestart) {
   state.promised = {1, raft::RaftId(1)};
   state.attempt = Attempt{"a cluster", {1, raft::RaftId(1)}, {}};
   state.attempt->parties[raft::RaftId(1)] = {{"n1", "host:1"}, true};
-  keep(FoundingVote::encode(state));
+  keep(encode_vote_state(state));
   const auto founder = open();
   ASSERT_TRUE(founder.ok());
   EXPECT_TRUE((*founder)->is_bound());

@@ -159,7 +159,7 @@ FoundingRound::Reply FoundingSim::answer(std::size_t number, const FoundingReque
     vote.learn(request.attempt.cluster_id, request.verdict);
   }
   // It may crash after any write to its disk.
-  node.vote = *FoundingVote::decode(FoundingVote::encode(vote.state()));
+  node.vote = *decode_vote_state(encode_vote_state(vote.state()));
   if (request.kind == Kind::kLearn && node.vote.is_founded) found(node);
   return {{}, given, ""};
 }

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "cluster/bootstrap/founding_messages.h"
+
 namespace rqlite::bootstrap {
 namespace {
 
@@ -130,7 +132,7 @@ TEST_F(FoundingVoteTest, NodeThatDoesNotBootstrapIsBusy) {
 }
 
 TEST_F(FoundingVoteTest, StateSurvivesEncoding) {
-  const auto again = [this] { return FoundingVote::decode(FoundingVote::encode(vote.state())); };
+  const auto again = [this] { return decode_vote_state(encode_vote_state(vote.state())); };
   EXPECT_EQ(again(), vote.state());
   (void)prepare(first, {1, kA});
   EXPECT_EQ(again(), vote.state());
@@ -141,14 +143,14 @@ TEST_F(FoundingVoteTest, StateSurvivesEncoding) {
 }
 
 TEST_F(FoundingVoteTest, InvalidStateIsRefused) {
-  EXPECT_FALSE(FoundingVote::decode(""));
-  EXPECT_FALSE(FoundingVote::decode("nonsense"));
+  EXPECT_FALSE(decode_vote_state(""));
+  EXPECT_FALSE(decode_vote_state("nonsense"));
   (void)prepare(first, {1, kA});
   (void)accept(first, {1, kA});
   vote.learn("first", Verdict::kFound);
-  const Bytes whole = FoundingVote::encode(vote.state());
+  const Bytes whole = encode_vote_state(vote.state());
   for (std::size_t size = 0; size < whole.size(); size++) {
-    const auto cut = FoundingVote::decode(BytesView(whole).substr(0, size));
+    const auto cut = decode_vote_state(BytesView(whole).substr(0, size));
     EXPECT_NE(cut, vote.state()) << size;
   }
 }
