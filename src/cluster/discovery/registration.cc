@@ -7,11 +7,6 @@
 #include "common/base/log.h"
 
 namespace rqlite::discovery {
-namespace {
-
-Status stopped() { return {Code::kUnavailable, "discovery canceled"}; }
-
-}  // namespace
 
 Registration::Registration(std::string key, Self self, Dependencies deps, Random random)
     : key_(std::move(key)),
@@ -28,16 +23,7 @@ Status Registration::run() {
     const Result<std::optional<LeaderEntry>> entry = look();
     const Outcome outcome =
         entry.ok() ? act(step_for(*entry), entry->value_or(LeaderEntry())) : wait_for_next_look();
-    switch (outcome) {
-      case Outcome::kDone:
-        return {};
-      case Outcome::kLookAgain:
-        break;
-      case Outcome::kStopped:
-        return stopped();
-      case Outcome::kFailed:
-        return failure_;
-    }
+    if (outcome) return *outcome;
   }
 }
 
@@ -102,7 +88,7 @@ Registration::Outcome Registration::claim(Step step) {
     return wait_for_next_look();
   }
   // If another node was faster, join it.
-  return *is_ours ? confirm() : Outcome::kLookAgain;
+  return *is_ours ? confirm() : std::nullopt;
 }
 
 Registration::Outcome Registration::confirm() {
@@ -110,7 +96,7 @@ Registration::Outcome Registration::confirm() {
       "{} is claimed by this node, which checks it again in {} s before it bootstraps a cluster",
       deps_.store.place(key_),
       std::chrono::duration_cast<std::chrono::seconds>(kConfirmTime).count());
-  if (wait(kConfirmTime) == Outcome::kStopped) return Outcome::kStopped;
+  if (Outcome stopped = wait(kConfirmTime)) return stopped;
   const Result<std::optional<LeaderEntry>> entry = look();
   if (!entry.ok()) return wait_for_next_look();
   if (*entry != own_claim_) {
@@ -120,22 +106,17 @@ Registration::Outcome Registration::confirm() {
     return wait_for_next_look();
   }
   log("disco", "node registered as leader using discovery service");
-  failure_ = deps_.found();
-  return failure_.ok() ? Outcome::kDone : Outcome::kFailed;
+  return deps_.found();
 }
 
 Registration::Outcome Registration::join(const LeaderEntry& entry) {
   log("disco", "discovery service returned {} as join address", entry.addr);
   const Status status = deps_.join(entry.addr);
-  if (status.ok()) return Outcome::kDone;
-  if (status.code() == Code::kInvalid) {
-    failure_ = status;
-    return Outcome::kFailed;
-  }
+  if (status.ok() || status.code() == Code::kInvalid) return status;
   // A join that failed because of a stop needs no explanation.
-  if (wait(kRejoinTime) == Outcome::kStopped) return Outcome::kStopped;
+  if (Outcome stopped = wait(kRejoinTime)) return stopped;
   explain_failed_join(entry, status);
-  return Outcome::kLookAgain;
+  return std::nullopt;
 }
 
 void Registration::explain_failed_join(const LeaderEntry& entry, const Status& why) {
@@ -150,7 +131,8 @@ void Registration::explain_failed_join(const LeaderEntry& entry, const Status& w
 }
 
 Registration::Outcome Registration::wait(Nanos time) {
-  return deps_.sleeper.sleep(time) ? Outcome::kLookAgain : Outcome::kStopped;
+  if (deps_.sleeper.sleep(time)) return std::nullopt;
+  return Status(Code::kUnavailable, "discovery canceled");
 }
 
 Registration::Outcome Registration::wait_for_next_look() {

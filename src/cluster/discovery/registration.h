@@ -71,7 +71,8 @@ class Registration {
   // Reads the key, and logs errors.
   Result<std::optional<LeaderEntry>> look();
 
-  enum class Outcome { kDone, kLookAgain, kStopped, kFailed };
+  // The result of run(); nullopt: look at the key again.
+  using Outcome = std::optional<Status>;
   Outcome act(Step step, const LeaderEntry& entry);
   Outcome claim(Step step);
   Outcome confirm();
@@ -88,7 +89,6 @@ class Registration {
   Random random_;
 
   // State of run().
-  Status failure_;
   LeaderEntry last_joined_;  // the entry used for the last join
   int failed_joins_ = 0;     // in a row with that entry
   bool has_explained_own_ = false;
