@@ -182,11 +182,7 @@ BytesView RequestResult::first_error() const {
 
 bool RequestResult::has_lost_results() const { return error == kResultsNotKept; }
 
-bool RequestResult::ok() const {
-  return error.empty() &&
-         std::all_of(statements.begin(), statements.end(),
-                     [](const StatementResult& each) { return each.error.empty(); });
-}
+bool RequestResult::ok() const { return first_error().empty(); }
 
 std::uint64_t Rows::bytes() const {
   constexpr std::size_t kBytesPerName = 32;

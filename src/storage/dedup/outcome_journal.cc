@@ -136,11 +136,10 @@ Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max, b
   Bytes encoded = command::encode_result(result, /*local_errors=*/false);
   if (encoded.size() <= bytes_max) return encoded;
   command::RequestResult reason;
-  reason.error = result.error;
+  reason.error = result.first_error();
   reason.has_partial_statement = result.has_partial_statement;
   for (const command::StatementResult& each : result.statements) {
-    if (reason.error.empty()) reason.error = each.error;
-    if (!keeps_runs) continue;
+    if (!keeps_runs) break;
     const bool has_failed = !each.error.empty() && !each.is_local;
     while (reason.runs.empty() || (reason.runs.size() % 2 == 0) != has_failed)
       reason.runs.push_back(0);

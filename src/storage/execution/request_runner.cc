@@ -70,14 +70,6 @@ void tell_of_excess(BytesView sql, const std::string& error) {
   log("store", "a write is not stored: {}: {}", error, one_line(sql, kBytesMax));
 }
 
-// Whether the request has an error that all members have.
-bool has_shared_error(const RequestResult& result) {
-  return !result.error.empty() ||
-         std::ranges::any_of(result.statements, [](const command::StatementResult& each) {
-           return !each.error.empty() && !each.is_local;
-         });
-}
-
 // The commit of a native request has a result of its own if it fails.
 void add_failed_commit(RequestResult& result, std::string error, sqlite::ErrorCodes codes) {
   command::StatementResult& commit = result.statements.emplace_back();
@@ -211,7 +203,7 @@ Status RequestRunner::end_request(BytesView request, const Writer::Mark& mark,
     result = {};
     fail_request(result, writer_.connection().meter().excess().text);
     if (!flags.script) return writer_.put_back(mark);
-  } else if (flags.is_all_or_nothing && has_shared_error(result)) {
+  } else if (flags.is_all_or_nothing && result.failed_everywhere()) {
     if (result.error.empty()) result.error = kUndone;
   } else if (flags.keeps_session && result.session == command::kLostSession) {
     fail_request(result, kSessionTooLarge);

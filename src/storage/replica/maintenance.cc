@@ -299,10 +299,7 @@ constexpr int kAnalysisLimit = 1000;
 // The first error of a batch with one request.
 Status status_of(const Result<Applied>& outcome) {
   if (!outcome.ok()) return outcome.error();
-  std::string error = outcome->results.front().error;
-  for (const command::StatementResult& each : outcome->results.front().statements) {
-    if (error.empty()) error = each.error;
-  }
+  const std::string error(outcome->results.front().first_error());
   return error.empty() ? Status() : Status(Code::kFailed, error);
 }
 
