@@ -156,14 +156,7 @@ Status BootLoop::run() {
   const TimePoint deadline = later(deps_.clock.now(), options_.timeout);
   for (Nanos wait = kBeforeTheFirst;; wait = wait_time()) {
     if (!deps_.sleeper.sleep(wait)) return {Code::kUnavailable, "boot canceled"};
-    switch (pass()) {
-      case Pass::kDone:
-        return {};
-      case Pass::kRemoved:
-        return {Code::kInvalid, "failed to join cluster: " + why_removed_};
-      case Pass::kAgain:
-        break;
-    }
+    if (const std::optional<Status> end = pass()) return *end;
     if (deps_.clock.now() >= deadline) return {Code::kUnavailable, "boot timeout"};
   }
 }
@@ -173,32 +166,31 @@ Nanos BootLoop::wait_time() {
   return options_.wait_min + Nanos(random_.below(spread + 1));
 }
 
-BootLoop::Pass BootLoop::pass() {
+std::optional<Status> BootLoop::pass() {
   if (deps_.is_done()) {
     log("cluster-bootstrap", "boot operation marked done");
-    return Pass::kDone;
+    return Status();
   }
   const Result<std::vector<std::string>> addresses = deps_.find_addresses();
   if (!addresses.ok()) {
     log("cluster-bootstrap", "provider lookup failed {}", addresses.error().text());
-    return Pass::kAgain;
+    return std::nullopt;
   }
-  if (addresses->empty()) return Pass::kAgain;
+  if (addresses->empty()) return std::nullopt;
   const Joiner::Result joined = deps_.join(*addresses);
   switch (joined.outcome) {
     case Joined::kJoined:
       log("cluster-bootstrap", "succeeded directly joining cluster via node at {} as {}",
           joined.address, options_.wants_vote ? "VOTER" : "NON_VOTER");
-      return Pass::kDone;
+      return Status();
     case Joined::kRemoved:
-      why_removed_ = joined.text;
-      return Pass::kRemoved;
+      return invalid("failed to join cluster: " + joined.text);
     case Joined::kFailed:
     case Joined::kStopped:  // the next sleep ends at once
       break;
   }
   if (joined.outcome == Joined::kFailed && deps_.found) deps_.found(*addresses);
-  return Pass::kAgain;
+  return std::nullopt;
 }
 
 }  // namespace rqlite::membership

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -109,14 +110,13 @@ class BootLoop {
   Status run();
 
  private:
-  enum class Pass { kDone, kAgain, kRemoved };
-  Pass pass();
+  // The result of run(); nullopt: make another pass.
+  std::optional<Status> pass();
   [[nodiscard]] Nanos wait_time();
 
   const Options options_;
   const Dependencies deps_;
   Random random_;
-  std::string why_removed_;
 };
 
 }  // namespace rqlite::membership
