@@ -13,9 +13,9 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
-#include "storage/execution/incremental_vacuum.h"
 #include "storage/execution/query_runner.h"
 #include "storage/sqlite/allocation_guard.h"
 #include "storage/sqlite/files/copy_target.h"
@@ -76,6 +76,38 @@ bool add_if_permitted(command::Rows& rows, const sqlite::ValueView& value) {
   if (!sqlite::AllocationGuard::permits_rows(bytes, PTRDIFF_MAX)) return false;
   // The statement must not fail on this member alone.
   throw std::bad_alloc();
+}
+
+// Precondition: `pragma` is a PRAGMA.
+bool is_incremental_vacuum(const Statement& pragma) {
+  return equal_ignoring_case(sql::pragma_name(pragma.sql()), "incremental_vacuum");
+}
+
+// Runs such a statement, which frees one page with each step.
+//
+// Members with equal rows may have different numbers of free pages, so this work must not decide
+// whether the request exceeds its budget. It is not counted. Instead it ends early, without an
+// error, before the pages that it moves could fill the disk.
+Statement::Step run_incremental_vacuum(sqlite::Connection& connection, Statement& pragma,
+                                       Error& error) {
+  using Step = Statement::Step;
+  // The moved page, its parent, the pointer map and the free list.
+  constexpr std::uint64_t kWrittenPerPage = 4;
+  constexpr std::uint64_t kPageBytesMax = 65536;
+  sqlite::Meter& meter = connection.meter();
+  const sqlite::Meter::State before = meter.state();
+  meter.start({});
+  const Result<std::uint64_t> page_bytes = connection.page_bytes();
+  const std::uint64_t disk_bytes =
+      before.budget.disk_bytes == 0 ? UINT64_MAX : before.budget.disk_bytes;
+  const std::uint64_t pages_max =
+      disk_bytes / kWrittenPerPage / (page_bytes.ok() ? *page_bytes : kPageBytesMax);
+  Step step = pragma.step(error);
+  for (std::uint64_t pages = 1; step == Step::kRow && pages < pages_max; pages++)
+    step = pragma.step(error);
+  pragma.reset();
+  meter.restore(before);
+  return step;
 }
 
 // Collects the rows of a read in a unified request.
