@@ -66,10 +66,21 @@ void hide_ignored_pragmas(BytesView request, command::RequestResult& result) {
   }
 }
 
+sqlite::Error read_table_names(sqlite::Connection& connection, TableNames& names) {
+  names.clear();
+  std::string_view sql = "SELECT name FROM main.sqlite_schema WHERE type = 'table'";
+  sqlite::Error error;
+  sqlite::Statement statement = connection.prepare(sql, false, error);
+  while (error.ok() && statement.step(error) == sqlite::Statement::Step::kRow) {
+    names.emplace(statement.column(0).bytes);
+  }
+  return error;
+}
+
 // Notes the rowids of new rows. Another source chooses them in the tables that others share.
 class RowidRecorder final : public sqlite::RowidSource {
  public:
-  RowidRecorder(sqlite::RowidSource& source, const CommittedTables& shared,
+  RowidRecorder(sqlite::RowidSource& source, const TableNames& shared,
                 std::vector<command::RowidRun>& runs)
       : source_(source), shared_(shared), runs_(runs) {}
 
@@ -89,7 +100,7 @@ class RowidRecorder final : public sqlite::RowidSource {
 
  private:
   sqlite::RowidSource& source_;
-  const CommittedTables& shared_;
+  const TableNames& shared_;
   std::vector<command::RowidRun>& runs_;
 };
 
@@ -144,7 +155,8 @@ Status Branch::connect(const execution::SessionState& session) {
   writer_ = std::move(*opened);
   schema_generation_ = view_->state().schema_generation;
   reads_only_ = false;
-  RETURN_IF_ERROR(sqlite::status_of(tables_.read(writer_->connection()), "begin"));
+  RETURN_IF_ERROR(
+      sqlite::status_of(read_table_names(writer_->connection(), shared_tables_), "begin"));
   // There may be hundreds of branches. No result depends on the size of the cache.
   const sqlite::Error error = writer_->connection().execute("PRAGMA cache_size=-2000");
   vfs_.pin_memory_settings();
@@ -394,7 +406,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
     return {};
   }
   command::Trace trace{.qualify_columns = flags.qualify_columns};
-  RowidRecorder recorder(rowids, tables_, trace.rowids);
+  RowidRecorder recorder(rowids, shared_tables_, trace.rowids);
   execution::StatementRunner runner = new_runner();
   // SQLite loads, skips or deletes a value in one step, which no watch can interrupt.
   std::optional<int> usual_limit;
@@ -451,8 +463,12 @@ Status Branch::note_dropped_tables(BytesView sql) {
   if (!connection().authorizer().schema_changed()) return {};
   const sql::Shape shape = sql::shape_of(sql);
   if (shape.single && shape.first != sql::Keyword::kDefinition) return {};
-  const sqlite::Error error = tables_.forget_dropped(writer_->connection());
-  return error.ok() ? Status() : why_ended(error.fault, error.text);
+  if (shared_tables_.empty()) return {};
+  TableNames present;
+  const sqlite::Error error = read_table_names(writer_->connection(), present);
+  if (!error.ok()) return why_ended(error.fault, error.text);
+  std::erase_if(shared_tables_, [&present](const auto& name) { return !present.contains(name); });
+  return {};
 }
 
 bool Branch::may_be_local(BytesView sql) {

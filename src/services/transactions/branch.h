@@ -6,13 +6,14 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/memory_budget.h"
 #include "common/base/result.h"
-#include "services/transactions/committed_tables.h"
 #include "services/transactions/dry_run.h"
 #include "services/transactions/memory_pool.h"
 #include "services/transactions/record.h"
@@ -29,6 +30,8 @@
 namespace rqlite::transactions {
 
 class MemoryScope;
+
+using TableNames = std::set<std::string, std::less<>>;
 
 // An SQLite transaction on a private copy of the database. Its connection is a Writer like the one
 // that applies the log, with the same clock, random numbers, functions and rules. So a statement
@@ -151,7 +154,9 @@ class Branch {
   command::User user_;                         // of the transaction
   std::optional<execution::UserScope> user_scope_;
   std::uint64_t schema_generation_ = 0;  // of the view that `writer_` was opened on
-  CommittedTables tables_;
+  // The tables that it has in common with other transactions: those of its view, unless it has
+  // dropped or renamed them. A table that it has created is its own, under any name.
+  TableNames shared_tables_;
   bool reads_only_ = false;  // `writer_` is set up so
   bool is_broken_ = false;
   bool is_dry_run_ = false;
