@@ -178,9 +178,4 @@ Status as_outcome(const Status& why) {
   return why.code() == Code::kUnknown ? why.with_context("the outcome is unknown") : why;
 }
 
-net::Response failed_command(LocalNode& node, const Status& why) {
-  return why.code() == Code::kNoLeader ? leader_not_found(node.counters())
-                                       : net::Response::text(500, why.text());
-}
-
 }  // namespace rqlite::http

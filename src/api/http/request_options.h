@@ -110,9 +110,6 @@ net::Response results_response(results::ResultsJson::Text text, const std::strin
 // Whether this node takes no writes any more. If so, it has answered.
 bool refuses_write(const LocalNode& node, net::Reply& reply);
 
-// The response to an operator's request that no leader has answered.
-net::Response failed_command(LocalNode& node, const Status& why);
-
 // Adds a note if the outcome of a forwarded request is unknown.
 Status as_outcome(const Status& why);
 

@@ -223,7 +223,11 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
 }
 
 ProxyOptions backup_proxy_options(LocalNode& node, const net::Request& request) {
-  return {.on_failure = [&node](const Status& why) { return failed_command(node, why); },
+  const auto on_failure = [&node](const Status& why) {
+    return why.code() == Code::kNoLeader ? leader_not_found(node.counters())
+                                         : net::Response::text(500, why.text());
+  };
+  return {.on_failure = on_failure,
           .redirect_type = media_type(options_of(request.parameters).format)};
 }
 
