@@ -67,12 +67,6 @@ class SessionScope {
   const bool foreign_keys_ = connection_.foreign_keys();
 };
 
-Error bind_for_query(Statement& statement, const std::vector<command::Parameter>& parameters,
-                     std::size_t& used, command::RequestFlags flags) {
-  if (flags.native) return bind_exactly(statement, parameters);
-  return bind_parameters(statement, parameters, used, Shortage::kTellsRest);
-}
-
 // Other statements notice an old schema when they run. But a limited user's definition is refused
 // or allowed while it is prepared, by whether it would change anything.
 bool needs_current_schema(sql::Keyword first) {
@@ -286,7 +280,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       sink.columns({}, {});
       return {};
     }
-    error = bind_for_query(cached->statement, parameters, used, flags);
+    error =
+        bind_parameters(cached->statement, parameters, flags.native, used, Shortage::kTellsRest);
     if (error.ok()) error = run_statement(cached->statement, cached->shape.first, flags, sink);
     cached->statement.reset();
     cached->statement.clear_bindings();
@@ -319,7 +314,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       }
       continue;
     }
-    error = bind_for_query(statement, parameters, used, flags);
+    error = bind_parameters(statement, parameters, flags.native, used, Shortage::kTellsRest);
     if (error.ok() && (last || runs_all))
       error = run_statement(statement, keyword, flags, sink, last);
     if (last || !error.ok()) return error;

@@ -139,49 +139,6 @@ class RowsCollector final : public QuerySink {
   bool lacks_memory_ = false;
 };
 
-}  // namespace
-
-Error bind_parameters(Statement& statement, std::span<const Parameter> parameters,
-                      std::size_t& used, Shortage shortage) {
-  bool any_named = false;
-  for (const Parameter& parameter : parameters) {
-    if (parameter.name.empty()) continue;
-    any_named = true;
-    if (begins_with_letter(parameter.name)) continue;
-    return {Fault::kStatement,
-            fmt::format("name \"{}\" does not begin with a letter", parameter.name)};
-  }
-  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
-  if (wanted == 0) return {};
-  const std::size_t left = parameters.size() - used;
-  if (left < wanted) {
-    const std::size_t got = shortage == Shortage::kTellsAll ? parameters.size() : left;
-    return {Fault::kStatement,
-            fmt::format("not enough args to execute query: want {} got {}", wanted, got)};
-  }
-  for (std::size_t i = 0; i < wanted; i++) {
-    const Parameter& parameter = parameters[used + i];
-    if (!parameter.name.empty()) continue;
-    if (Error error = statement.bind(static_cast<int>(i) + 1, parameter.value); !error.ok()) {
-      return error;
-    }
-  }
-  used += wanted;
-  if (!any_named) return {};
-  // Named values apply to every statement of the text.
-  for (const Parameter& parameter : parameters) {
-    if (parameter.name.empty()) continue;
-    for (std::size_t i = 1; i <= wanted; i++) {
-      const std::string_view name = statement.parameter_name(static_cast<int>(i));
-      if (name.empty() || name.front() == '?' || name.substr(1) != parameter.name) continue;
-      if (Error error = statement.bind(static_cast<int>(i), parameter.value); !error.ok()) {
-        return error;
-      }
-    }
-  }
-  return {};
-}
-
 Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) {
   const auto refusal = [](std::string text) {
     return Error{
@@ -222,6 +179,50 @@ Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) 
   }
   for (const auto& [name, value] : named) {
     if (!value.second) return refusal(fmt::format("the statement has no parameter {}", name));
+  }
+  return {};
+}
+
+}  // namespace
+
+Error bind_parameters(Statement& statement, std::span<const Parameter> parameters, bool is_native,
+                      std::size_t& used, Shortage shortage) {
+  if (is_native) return bind_exactly(statement, parameters);
+  bool any_named = false;
+  for (const Parameter& parameter : parameters) {
+    if (parameter.name.empty()) continue;
+    any_named = true;
+    if (begins_with_letter(parameter.name)) continue;
+    return {Fault::kStatement,
+            fmt::format("name \"{}\" does not begin with a letter", parameter.name)};
+  }
+  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
+  if (wanted == 0) return {};
+  const std::size_t left = parameters.size() - used;
+  if (left < wanted) {
+    const std::size_t got = shortage == Shortage::kTellsAll ? parameters.size() : left;
+    return {Fault::kStatement,
+            fmt::format("not enough args to execute query: want {} got {}", wanted, got)};
+  }
+  for (std::size_t i = 0; i < wanted; i++) {
+    const Parameter& parameter = parameters[used + i];
+    if (!parameter.name.empty()) continue;
+    if (Error error = statement.bind(static_cast<int>(i) + 1, parameter.value); !error.ok()) {
+      return error;
+    }
+  }
+  used += wanted;
+  if (!any_named) return {};
+  // Named values apply to every statement of the text.
+  for (const Parameter& parameter : parameters) {
+    if (parameter.name.empty()) continue;
+    for (std::size_t i = 1; i <= wanted; i++) {
+      const std::string_view name = statement.parameter_name(static_cast<int>(i));
+      if (name.empty() || name.front() == '?' || name.substr(1) != parameter.name) continue;
+      if (Error error = statement.bind(static_cast<int>(i), parameter.value); !error.ok()) {
+        return error;
+      }
+    }
   }
   return {};
 }
@@ -487,8 +488,7 @@ bool StatementRunner::take_virtual_table_written() {
 Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
                                std::span<const Parameter> parameters, std::size_t& used,
                                StatementResult& result) {
-  Error error = flags_.native ? bind_exactly(statement, parameters)
-                              : bind_parameters(statement, parameters, used, Shortage::kTellsAll);
+  Error error = bind_parameters(statement, parameters, flags_.native, used, Shortage::kTellsAll);
   if (!error.ok() || (options_.skips_copies && keyword == sql::Keyword::kVacuumInto)) return error;
   const bool vacuums = keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto;
   connection_.meter().begin_statement(keyword == sql::Keyword::kBegin ||

@@ -159,15 +159,13 @@ StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCac
 // :name, @name and $name. `used` is how many values earlier statements of the text took, and grows
 // by those of this one. If there are too few values, the error for a write says how many there are
 // in total, and for a read how many are left.
+//
+// In a native request, each parameter needs one value, and each value a parameter. A name may have
+// its prefix.
 enum class Shortage { kTellsAll, kTellsRest };
 sqlite::Error bind_parameters(sqlite::Statement& statement,
-                              std::span<const command::Parameter> parameters, std::size_t& used,
-                              Shortage shortage);
-
-// The same for a native request. Each parameter needs one value, and each value a parameter. A name
-// may have its prefix.
-sqlite::Error bind_exactly(sqlite::Statement& statement,
-                           std::span<const command::Parameter> parameters);
+                              std::span<const command::Parameter> parameters, bool is_native,
+                              std::size_t& used, Shortage shortage);
 
 // Returns the names and types of a result, after the first step. `first_row`: whether there is a
 // row, whose values give the types of columns without a declared one.
