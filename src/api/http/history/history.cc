@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/http/history/history_job.h"
+#include "api/monitoring/writers.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
@@ -61,26 +62,19 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters, Wal
   return filter;
 }
 
-JsonTree history_texts(const std::vector<std::string>& texts) {
-  std::vector<JsonTree> elements;
-  elements.reserve(texts.size());
-  for (const std::string& text : texts) elements.push_back(text);
-  return JsonTree::array(std::move(elements));
-}
-
 JsonTree listed_write(const history::Write& write) {
   JsonTree tree = JsonTree::record();
   tree["write"] = write.id.to_string();
   tree["time"] = history::format_time(write.unix_milliseconds);
   tree["user"] = write.user;
   tree["rows"] = write.rows;
-  tree["tables"] = history_texts(write.tables);
+  tree["tables"] = monitoring::list_of(write.tables);
   std::vector<JsonTree> statements;
   std::vector<JsonTree> parameters;
   bool has_parameters = false;
   for (const history::Write::Statement& statement : write.statements) {
     statements.push_back(statement.sql);
-    parameters.push_back(history_texts(statement.parameters));
+    parameters.push_back(monitoring::list_of(statement.parameters));
     has_parameters = has_parameters || !statement.parameters.empty();
   }
   tree["statements"] = JsonTree::array(std::move(statements));
