@@ -43,4 +43,9 @@ class Live {
   virtual void clean_up(const std::vector<Statement>& statements) = 0;
 };
 
+// The outcome of a write that only prepares an undo. Even if it is unknown, no user's row changes.
+inline Status status_of_preparation(const Status& status) {
+  return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
+}
+
 }  // namespace rqlite::undo

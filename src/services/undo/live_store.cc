@@ -16,11 +16,6 @@ namespace {
 // For the earlier writes, while later ones are held.
 constexpr std::chrono::seconds kHoldTimeout(10);
 
-// The outcome of an entry without requests, which changes nothing even if it is unknown.
-Status status_of_barrier(const Status& status) {
-  return status.code() == Code::kUnknown ? Status(Code::kUnavailable, status.text()) : status;
-}
-
 }  // namespace
 
 LiveStore::LiveStore(replica::Store& store, command::User user, history::Service::Context& job,
@@ -41,7 +36,7 @@ Status LiveStore::begin_writing() {
   RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
   const auto applied = await<replica::Applied>(
       [this](auto then) { store_.database().write({}, replica::on_outcome(then)); });
-  return applied ? status_of_barrier(applied->status()) : progress_.check();
+  return applied ? status_of_preparation(applied->status()) : progress_.check();
 }
 
 Status LiveStore::hold_writes() {
@@ -52,7 +47,7 @@ Status LiveStore::hold_writes() {
     return {Code::kUnavailable, "earlier writes take too long"};
   }
   if (hold->ok()) hold_ = **std::move(hold);
-  return status_of_barrier(hold->status());
+  return status_of_preparation(hold->status());
 }
 
 Status LiveStore::open_reader() {
@@ -120,8 +115,7 @@ Status LiveStore::claim_space(std::uint64_t bytes) {
   constexpr std::uint64_t kOrdinaryWriteBytes = 1 << 20;
   RETURN_IF_ERROR(recorder_.allow_undo(bytes));
   if (bytes <= kOrdinaryWriteBytes) return {};
-  const Status sent = write({{history::UndoClaims::statement_for(bytes)}}).status();
-  return sent.code() == Code::kUnknown ? Status(Code::kUnavailable, sent.text()) : sent;
+  return status_of_preparation(write({{history::UndoClaims::statement_for(bytes)}}).status());
 }
 
 void LiveStore::clean_up(const std::vector<Statement>& statements) {

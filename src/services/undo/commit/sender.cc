@@ -99,9 +99,7 @@ class Sender {
   }
 
   void send_ahead() {
-    const Status sent = send_batch(false).status();
-    now_.attempt().note(sent.code() == Code::kUnknown ? Status(Code::kUnavailable, sent.text())
-                                                      : sent);
+    now_.attempt().note(status_of_preparation(send_batch(false).status()));
     now_.attempt().report("staging rows", std::min(sent_, total_), total_);
   }
 
