@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 #include "cluster/discovery/consul_store.h"
@@ -34,18 +33,6 @@ namespace {
 
 constexpr Nanos kConsulConnectTimeout = 5s;
 
-class OwnView final : public StoreAccess::View {
- public:
-  OwnView(net::Client& plain, net::Client* tls, std::shared_ptr<Pause> pause,
-          const std::function<std::unique_ptr<KeyValueStore>(HttpCaller&)>& make_store)
-      : caller_(plain, tls, std::move(pause)), store_(make_store(caller_)) {}
-  KeyValueStore& store() override { return *store_; }
-
- private:
-  ClientCaller caller_;
-  const std::unique_ptr<KeyValueStore> store_;
-};
-
 }  // namespace
 
 Result<std::unique_ptr<StoreAccess>> StoreAccess::open(DiscoMode mode, BytesView config,
@@ -56,13 +43,13 @@ Result<std::unique_ptr<StoreAccess>> StoreAccess::open(DiscoMode mode, BytesView
   if (mode == DiscoMode::kConsul) {
     RETURN_IF_ERROR(made->open_consul(config, environment, files, clock));
   } else {
-    RETURN_IF_ERROR(made->open_etcd(config, files, clock));
+    RETURN_IF_ERROR(made->open_etcd(config, clock));
   }
   return made;
 }
 
 std::unique_ptr<StoreAccess::View> StoreAccess::view(std::shared_ptr<Pause> pause) {
-  return std::make_unique<OwnView>(*plain_, tls_.get(), std::move(pause), make_store_);
+  return std::make_unique<View>(*this, std::move(pause));
 }
 
 Status StoreAccess::open_consul(BytesView config, const Environment& environment, FileSystem& files,
@@ -81,7 +68,7 @@ Status StoreAccess::open_consul(BytesView config, const Environment& environment
   return {};
 }
 
-Status StoreAccess::open_etcd(BytesView config, FileSystem&, const Clock& clock) {
+Status StoreAccess::open_etcd(BytesView config, const Clock& clock) {
   constexpr const char* kContext = "create etcd config";
   const Result<EtcdConfig> parsed = EtcdConfig::parse(config);
   if (!parsed.ok()) return parsed.error().with_context(kContext);

@@ -3,6 +3,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "cluster/discovery/address_lookup.h"
 #include "cluster/discovery/config.h"
@@ -33,8 +34,15 @@ class StoreAccess {
   // One thread's access to the store, until the pause is stopped. Destroy it before this object.
   class View {
    public:
-    virtual ~View() = default;
-    virtual KeyValueStore& store() = 0;
+    View(StoreAccess& access, std::shared_ptr<Pause> pause)
+        : caller_(*access.plain_, access.tls_.get(), std::move(pause)),
+          store_(access.make_store_(caller_)) {}
+
+    KeyValueStore& store() { return *store_; }
+
+   private:
+    ClientCaller caller_;
+    const std::unique_ptr<KeyValueStore> store_;
   };
   std::unique_ptr<View> view(std::shared_ptr<Pause> pause);
 
@@ -42,7 +50,7 @@ class StoreAccess {
   explicit StoreAccess(FileSystem& files) : pem_(files) {}
   Status open_consul(BytesView config, const Environment& environment, FileSystem& files,
                      const Clock& clock);
-  Status open_etcd(BytesView config, FileSystem& files, const Clock& clock);
+  Status open_etcd(BytesView config, const Clock& clock);
   Status open_clients(const net::TlsDialer::Options* tls, Nanos connect_timeout,
                       const Clock& clock);
 
