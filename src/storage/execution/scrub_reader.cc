@@ -1,5 +1,7 @@
 #include "storage/execution/scrub_reader.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -154,9 +156,9 @@ class Digester {
 
   // The key's columns come first.
   static std::string select(const std::string& table, const Order& order, bool goes_on) {
-    const std::string key = join(order.key);
-    std::string sql = "SELECT " + key + (key.empty() ? "" : ",") + join(order.columns) +
-                      " FROM main." + sql::quoted_name(table);
+    const std::string key = fmt::format("{}", fmt::join(order.key, ","));
+    std::string sql = fmt::format("SELECT {}{}{} FROM main.{}", key, key.empty() ? "" : ",",
+                                  fmt::join(order.columns, ","), sql::quoted_name(table));
     if (key.empty()) return sql;
     if (goes_on) {
       std::string values;
@@ -166,12 +168,6 @@ class Digester {
       sql += " WHERE (" + key + ") > (" + values + ")";
     }
     return sql + " ORDER BY " + key;
-  }
-
-  static std::string join(const std::vector<std::string>& names) {
-    std::string list;
-    for (const std::string& name : names) list += (list.empty() ? "" : ",") + name;
-    return list;
   }
 
   Error find_order(const std::string& table, Order& order) {
