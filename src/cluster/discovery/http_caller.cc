@@ -20,13 +20,8 @@ Result<HttpAnswer> ClientCaller::call(const HttpCall& call) {
 
 net::CallResult ClientCaller::fetch(const HttpCall& call, bool fresh) {
   CHECK(!call.tls || tls_ != nullptr);
-  net::Call made;
-  made.address = call.address;
-  made.method = call.method;
-  made.target = call.target;
-  made.headers = call.headers;
-  made.body = call.body;
-  made.timeout = call.timeout;
+  net::Call made = call;
+  made.timeout = kTimeout;
   made.fresh = fresh;
   auto done = std::make_shared<std::optional<net::CallResult>>();
   const net::CallHandle handle =

@@ -15,14 +15,8 @@
 namespace rqlite::discovery {
 
 // A request to a key-value store.
-struct HttpCall {
+struct HttpCall : net::Call {
   bool tls = false;
-  std::string address;  // "host:port"
-  std::string method = "GET";
-  std::string target = "/";
-  net::HeaderFields headers;
-  Bytes body;
-  Nanos timeout = std::chrono::seconds(10);  // for each step without progress
 };
 
 struct HttpAnswer {
@@ -43,6 +37,7 @@ class HttpCaller {
 class ClientCaller final : public HttpCaller {
  public:
   static constexpr std::size_t kAnswerBytesMax = 1 << 20;
+  static constexpr Nanos kTimeout = std::chrono::seconds(10);  // for each step without progress
 
   // `tls` may be null if no request uses TLS. Both clients must outlive this object.
   ClientCaller(net::Client& plain, net::Client* tls, std::shared_ptr<Pause> pause)
