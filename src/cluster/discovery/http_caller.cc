@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <optional>
 #include <utility>
 
 #include "common/base/check.h"
@@ -23,17 +22,12 @@ net::CallResult ClientCaller::fetch(const HttpCall& call, bool fresh) {
   net::Call made = call;
   made.timeout = kTimeout;
   made.fresh = fresh;
-  auto done = std::make_shared<std::optional<net::CallResult>>();
+  const Awaited<net::CallResult> done(pause_);
   const net::CallHandle handle =
-      (call.tls ? *tls_ : plain_)
-          .fetch(std::move(made), kAnswerBytesMax, [pause = pause_, done](net::CallResult result) {
-            pause->change([&] { done->emplace(std::move(result)); });
-          });
-  if (!pause_->wait([&] { return done->has_value(); })) {
-    handle.give_up();
-    return {Status(Code::kUnavailable, "stopped")};
-  }
-  return *std::move(*done);
+      (call.tls ? *tls_ : plain_).fetch(std::move(made), kAnswerBytesMax, done.taker());
+  if (auto result = done.wait_until(TimePoint::max())) return *std::move(result);
+  handle.give_up();
+  return {Status(Code::kUnavailable, "stopped")};
 }
 
 namespace {

@@ -116,19 +116,17 @@ Result<std::vector<SrvRecord>> ask_for_services(const std::string& name) {
 template <typename Answer>
 Result<Answer> ask_beside(const std::shared_ptr<Pause>& pause, const std::string& name,
                           std::function<Result<Answer>(const std::string&)> ask) {
-  auto answer = std::make_shared<std::optional<Result<Answer>>>();
+  const Awaited<Result<Answer>> answer(pause);
   std::optional<Thread> thread =
-      Thread::try_start("disco-lookup", [pause, name, answer, ask = std::move(ask)] {
-        Result<Answer> found = ask(name);
-        pause->change([&] { answer->emplace(std::move(found)); });
-      });
+      Thread::try_start("disco-lookup", [name, ask, take = answer.taker()] { take(ask(name)); });
   if (!thread) return not_found(name, "there is no room for another thread");
-  if (!pause->wait([&] { return answer->has_value(); })) {
+  std::optional<Result<Answer>> found = answer.wait_until(TimePoint::max());
+  if (!found) {
     thread->detach();
     return not_found(name, "stopped");
   }
   thread->join();
-  return *std::move(*answer);
+  return *std::move(found);
 }
 
 }  // namespace
