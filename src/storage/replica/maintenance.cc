@@ -161,11 +161,7 @@ void Maintenance::load(const Options& options) {
 }
 
 void Maintenance::stop() {
-  {
-    MutexLock lock(mutex_);
-    stopping_ = true;
-  }
-  changed_.notify_all();
+  pause_->stop();
   thread_.join();
 }
 
@@ -193,18 +189,18 @@ void Maintenance::run() {
 }
 
 std::optional<MaintenanceTask> Maintenance::next() {
-  MutexLock lock(mutex_);
-  while (!stopping_) {
-    std::optional<MaintenanceTask> first;
+  std::optional<MaintenanceTask> first;
+  TimePoint due;
+  {
+    MutexLock lock(mutex_);
     for (const MaintenanceTask task : kMaintenanceTasks) {
       if (!tasks_[task].schedule) continue;
       if (!first || tasks_[task].schedule->due() < tasks_[*first].schedule->due()) first = task;
     }
-    const TimePoint due = tasks_[*first].schedule->due();
-    if (clock_.now() >= due) return first;
-    clock_.wait_until(changed_, mutex_, due);
+    due = tasks_[*first].schedule->due();
   }
-  return std::nullopt;
+  (void)pause_->wait([] { return false; }, due);  // only this thread changes the schedules
+  return pause_->is_stopped() ? std::nullopt : first;
 }
 
 void Maintenance::attend(MaintenanceTask task) {
@@ -226,36 +222,18 @@ void Maintenance::attend(MaintenanceTask task) {
 }
 
 std::optional<Status> Maintenance::carry_out(MaintenanceTask task) {
-  const auto planned = plan(task);
+  const Awaited<Result<MaintenanceTarget::Work>> plan(pause_);
+  target_.plan(task, plan.taker());
+  const auto planned = plan.wait_until(TimePoint::max());
   if (!planned) return std::nullopt;
   if (!planned->ok()) return planned->error();
   const WallTime now = clock_.wall_now();
   const Status noted =
       change_record([task, now](MaintenanceRecord& record) { record[task]->since = now; });
   if (!noted.ok() || !**planned) return noted;
-  return do_work(**planned);
-}
-
-std::optional<Result<MaintenanceTarget::Work>> Maintenance::plan(MaintenanceTask task) {
-  target_.plan(task, [this](Result<MaintenanceTarget::Work> planned) {
-    MutexLock lock(mutex_);
-    planned_ = std::move(planned);
-    changed_.notify_all();  // under the lock: the destructor may run as soon as it is free
-  });
-  MutexLock lock(mutex_);
-  while (!planned_ && !stopping_) changed_.wait(mutex_);
-  return std::exchange(planned_, std::nullopt);
-}
-
-std::optional<Status> Maintenance::do_work(const MaintenanceTarget::Work& work) {
-  work([this](Status outcome) {
-    MutexLock lock(mutex_);
-    outcome_ = std::move(outcome);
-    changed_.notify_all();
-  });
-  MutexLock lock(mutex_);
-  while (!outcome_ && !stopping_) changed_.wait(mutex_);
-  return std::exchange(outcome_, std::nullopt);
+  const Awaited<Status> outcome(pause_);
+  (**planned)(outcome.taker());
+  return outcome.wait_until(TimePoint::max());
 }
 
 void Maintenance::settle(MaintenanceTask task, const Status& outcome, Nanos took) {

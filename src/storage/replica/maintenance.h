@@ -3,6 +3,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
+#include "common/base/pause.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
 
@@ -147,8 +149,6 @@ class Maintenance {
   void attend(MaintenanceTask task) EXCLUDES(mutex_);
   // Returns the task's outcome, or nullopt if stopping.
   std::optional<Status> carry_out(MaintenanceTask task) EXCLUDES(mutex_);
-  std::optional<Result<MaintenanceTarget::Work>> plan(MaintenanceTask task) EXCLUDES(mutex_);
-  std::optional<Status> do_work(const MaintenanceTarget::Work& work) EXCLUDES(mutex_);
   void settle(MaintenanceTask task, const Status& outcome, Nanos took) EXCLUDES(mutex_);
   // Applies `change` to the record, and writes it to disk.
   Status change_record(const std::function<void(MaintenanceRecord&)>& change) EXCLUDES(mutex_);
@@ -158,15 +158,11 @@ class Maintenance {
   const std::string path_;
   const Clock& clock_;
   MaintenanceTarget& target_;
+  const std::shared_ptr<Pause> pause_ = std::make_shared<Pause>(clock_);
 
   Mutex mutex_;
-  CondVar changed_;  // an answer came, or stopping_ was set
-  bool stopping_ GUARDED_BY(mutex_) = false;
   PerTask<Task> tasks_ GUARDED_BY(mutex_);
   MaintenanceRecord record_ GUARDED_BY(mutex_);
-  // The target's answers, until the thread takes them.
-  std::optional<Result<MaintenanceTarget::Work>> planned_ GUARDED_BY(mutex_);
-  std::optional<Status> outcome_ GUARDED_BY(mutex_);
 
   Thread thread_;
 };
