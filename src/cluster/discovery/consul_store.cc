@@ -21,7 +21,9 @@ namespace {
 constexpr std::string_view kBlanks = " \t\r\n";
 
 // Parses a boolean in Consul's variables, which have Go's syntax.
-Result<bool> parse_bool(const std::string& name, const std::string& text) {
+Result<bool> flag(const Environment& environment, const std::string& name, bool otherwise) {
+  const std::string text = environment(name).value_or("");
+  if (text.empty()) return otherwise;
   for (const char* yes : {"1", "t", "T", "TRUE", "true", "True"}) {
     if (text == yes) return true;
   }
@@ -36,19 +38,10 @@ void fill(std::string& to, const Environment& environment, const char* name) {
   if (to.empty()) to = environment(name).value_or("");
 }
 
-Result<bool> flag(const Environment& environment, const char* name, bool otherwise) {
-  const std::optional<std::string> text = environment(name);
-  if (!text || text->empty()) return otherwise;
-  return parse_bool(name, *text);
-}
-
 // Decodes a PEM text in base64, which may be broken into lines.
 Status decode_pem(std::string_view name, std::string& text) {
-  std::string without_breaks;
-  for (const char c : text) {
-    if (kBlanks.find(c) == std::string_view::npos) without_breaks += c;
-  }
-  std::optional<Bytes> pem = decode_base64(without_breaks);
+  std::erase_if(text, [](char c) { return kBlanks.find(c) != std::string_view::npos; });
+  std::optional<Bytes> pem = decode_base64(text);
   if (!pem) return invalid(std::string(name) + " is not base64");
   text = *std::move(pem);
   return {};
