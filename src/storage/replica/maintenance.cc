@@ -146,7 +146,7 @@ void Maintenance::load(const Options& options) {
       MaintenanceTimes times = before[task].value_or(MaintenanceTimes{now, {}});
       times.since = std::min(times.since, now);
       record[task] = times;
-      tasks_[task].schedule.emplace(interval, times.since, now, clock_.now());
+      schedules_[task].emplace(interval, times.since, now, clock_.now());
     };
     switch_on(MaintenanceTask::kVacuum, options.vacuum_interval);
     switch_on(MaintenanceTask::kOptimize, options.optimize_interval);
@@ -166,19 +166,16 @@ void Maintenance::stop() {
 }
 
 Maintenance::Report Maintenance::report() {
-  Report report;
   const TimePoint now = clock_.now();
   const WallTime wall_now = clock_.wall_now();
   MutexLock lock(mutex_);
+  Report report = attempts_;
   for (const MaintenanceTask task : kMaintenanceTasks) {
-    const Task& from = tasks_[task];
+    const std::optional<MaintenanceSchedule>& schedule = schedules_[task];
     TaskReport& to = report[task];
-    to.is_on = from.schedule.has_value();
-    to.runs = from.runs;
-    to.failures = from.failures;
-    to.last_duration = from.last_duration;
+    to.is_on = schedule.has_value();
     if (!to.is_on) continue;
-    to.next = wall_now + std::chrono::duration_cast<WallTime::duration>(from.schedule->due() - now);
+    to.next = wall_now + std::chrono::duration_cast<WallTime::duration>(schedule->due() - now);
     if (record_[task]) to.last = record_[task]->last;
   }
   return report;
@@ -194,10 +191,10 @@ std::optional<MaintenanceTask> Maintenance::next() {
   {
     MutexLock lock(mutex_);
     for (const MaintenanceTask task : kMaintenanceTasks) {
-      if (!tasks_[task].schedule) continue;
-      if (!first || tasks_[task].schedule->due() < tasks_[*first].schedule->due()) first = task;
+      if (!schedules_[task]) continue;
+      if (!first || schedules_[task]->due() < schedules_[*first]->due()) first = task;
     }
-    due = tasks_[*first].schedule->due();
+    due = schedules_[*first]->due();
   }
   (void)pause_->wait([] { return false; }, due);  // only this thread changes the schedules
   return pause_->is_stopped() ? std::nullopt : first;
@@ -208,7 +205,7 @@ void Maintenance::attend(MaintenanceTask task) {
   const TimePoint began = clock_.now();
   if (!may.ok()) {
     MutexLock lock(mutex_);
-    MaintenanceSchedule& schedule = *tasks_[task].schedule;
+    MaintenanceSchedule& schedule = *schedules_[task];
     if (may.code() == Code::kNotLeader) {
       schedule.restart(began);
     } else {
@@ -239,14 +236,14 @@ std::optional<Status> Maintenance::carry_out(MaintenanceTask task) {
 void Maintenance::settle(MaintenanceTask task, const Status& outcome, Nanos took) {
   {
     MutexLock lock(mutex_);
-    Task& done = tasks_[task];
+    TaskReport& done = attempts_[task];
     done.last_duration = took;
     if (outcome.ok()) {
       done.runs++;
-      done.schedule->restart(clock_.now());
+      schedules_[task]->restart(clock_.now());
     } else {
       done.failures++;
-      done.schedule->look_again(clock_.now(), kRetryAfterFailure);
+      schedules_[task]->look_again(clock_.now(), kRetryAfterFailure);
     }
   }
   if (!outcome.ok()) {

@@ -135,13 +135,6 @@ class Maintenance {
   [[nodiscard]] Report report() EXCLUDES(mutex_);
 
  private:
-  struct Task {
-    std::optional<MaintenanceSchedule> schedule;  // nullopt: disabled
-    std::uint64_t runs = 0;
-    std::uint64_t failures = 0;
-    Nanos last_duration{0};
-  };
-
   void load(const Options& options) EXCLUDES(mutex_);
   void run() EXCLUDES(mutex_);
   // Blocks until a task is due. Nullopt: stopping.
@@ -161,7 +154,8 @@ class Maintenance {
   const std::shared_ptr<Pause> pause_ = std::make_shared<Pause>(clock_);
 
   Mutex mutex_;
-  PerTask<Task> tasks_ GUARDED_BY(mutex_);
+  PerTask<std::optional<MaintenanceSchedule>> schedules_ GUARDED_BY(mutex_);  // nullopt: disabled
+  Report attempts_ GUARDED_BY(mutex_);  // only their counts and durations
   MaintenanceRecord record_ GUARDED_BY(mutex_);
 
   Thread thread_;
