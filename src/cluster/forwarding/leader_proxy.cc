@@ -1,6 +1,5 @@
 #include "cluster/forwarding/leader_proxy.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace rqlite::forwarding {
@@ -308,28 +307,24 @@ void LeaderProxy::await_leader(std::function<void(bool)> then) {
     left = note_leader(leader, clock_.now());
     if (left > Nanos(0)) {
       id = next_id_++;
-      awaiting_.push_back({id, then});
+      awaiting_.emplace(id, then);
     }
   }
   if (left <= Nanos(0)) return then(is_there);
   auto stop_waiting = [this, id] {
-    std::function<void(bool)> waiter;
+    Awaiting::node_type waiter;
     {
       MutexLock lock(mutex_);
-      const auto found = std::find_if(awaiting_.begin(), awaiting_.end(),
-                                      [id](const Awaiting& each) { return each.id == id; });
-      if (found == awaiting_.end()) return;
-      waiter = std::move(found->then);
-      awaiting_.erase(found);
+      waiter = awaiting_.extract(id);
     }
-    waiter(false);
+    if (waiter) waiter.mapped()(false);
   };
   if (!scheduler_.later(left, stop_waiting)) stop_waiting();
 }
 
 void LeaderProxy::leader_changed() {
   std::vector<std::shared_ptr<InFlight>> waiters;
-  std::vector<Awaiting> awaiting;
+  Awaiting awaiting;
   {
     MutexLock lock(mutex_);
     const std::optional<Leader> leader = deps_.leader();
@@ -342,7 +337,7 @@ void LeaderProxy::leader_changed() {
   }
   for (const auto& each : waiters) each->begin();  // looks for the next leader
   for (const auto& each : in_flight()) each->leader_changed();
-  for (const Awaiting& each : awaiting) each.then(true);
+  for (const auto& [id, then] : awaiting) then(true);
 }
 
 std::vector<std::shared_ptr<LeaderProxy::InFlight>> LeaderProxy::in_flight() {

@@ -102,11 +102,8 @@ class LeaderProxy {
   bool is_watched_ GUARDED_BY(mutex_) = false;
   bool has_ended_ GUARDED_BY(mutex_) = false;
 
-  struct Awaiting {
-    std::uint64_t id;
-    std::function<void(bool)> then;
-  };
-  std::vector<Awaiting> awaiting_ GUARDED_BY(mutex_);  // a leader, in order
+  using Awaiting = std::map<std::uint64_t, std::function<void(bool)>>;  // by id
+  Awaiting awaiting_ GUARDED_BY(mutex_);                                // a leader, in order
   std::uint64_t next_id_ GUARDED_BY(mutex_) = 0;
   bool had_leader_ GUARDED_BY(mutex_) = true;            // at the last look, and before the first
   std::optional<TimePoint> lost_at_ GUARDED_BY(mutex_);  // when the last leader was lost
