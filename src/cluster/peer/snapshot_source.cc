@@ -211,20 +211,16 @@ void SnapshotSource::expire() {
   const auto is_silent = [this](const Transfer& transfer) {
     return !transfer.waits && clock_.now() - transfer.used > options_.silence_max;
   };
-  std::vector<raft::RaftId> silent;
   std::vector<raft::RaftId> all;
   {
     MutexLock lock(mutex_);
-    for (const auto& [to, transfer] : transfers_) {
-      all.push_back(to);
-      if (is_silent(transfer)) silent.push_back(to);
-    }
+    for (const auto& [to, transfer] : transfers_) all.push_back(to);
   }
   // Other members may wait for the snapshot that is held for a former one.
   for (const raft::RaftId to : all) {
     if (!content_.is_member(to)) end(to, false, "", [](const Transfer&) { return true; });
   }
-  for (const raft::RaftId to : silent) {
+  for (const raft::RaftId to : all) {
     end(to, false, "it does not fetch it", is_silent);
   }
 }
