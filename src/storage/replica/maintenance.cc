@@ -10,6 +10,7 @@
 
 #include "common/base/duration.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "storage/command/request.h"
 #include "storage/replica/store.h"
 #include "storage/sqlite/maintenance.h"
@@ -26,15 +27,6 @@ constexpr std::int64_t kMillisecondsMax = 9'000'000'000'000;
 
 std::int64_t to_milliseconds(WallTime time) {
   return std::chrono::duration_cast<milliseconds>(time.time_since_epoch()).count();
-}
-
-// Removes and returns the text up to `end`. Nullopt if there is no `end`.
-std::optional<std::string_view> take(std::string_view& text, char end) {
-  const std::size_t at = text.find(end);
-  if (at == std::string_view::npos) return std::nullopt;
-  const std::string_view word = text.substr(0, at);
-  text.remove_prefix(at + 1);
-  return word;
 }
 
 std::optional<WallTime> parse_time(std::string_view word) {
@@ -85,17 +77,14 @@ Bytes encode_maintenance(const MaintenanceRecord& record) {
 }
 
 std::optional<MaintenanceRecord> decode_maintenance(BytesView text) {
+  if (!text.empty() && !text.ends_with('\n')) return std::nullopt;
   MaintenanceRecord record;
   while (!text.empty()) {
-    const auto name = take(text, ' ');
-    const auto since_word = take(text, ' ');
-    const auto last_word = take(text, '\n');
-    if (!name || !since_word || !last_word) return std::nullopt;
-    const std::optional<MaintenanceTask> task = parse_task(*name);
-    const std::optional<WallTime> since = parse_time(*since_word);
-    const std::optional<WallTime> last =
-        *last_word == "-" ? std::optional<WallTime>() : parse_time(*last_word);
-    const bool fine = task && since && (last || *last_word == "-") && !record[*task];
+    std::string_view line = take_until(text, '\n');
+    const std::optional<MaintenanceTask> task = parse_task(take_until(line, ' '));
+    const std::optional<WallTime> since = parse_time(take_until(line, ' '));
+    const std::optional<WallTime> last = parse_time(line);
+    const bool fine = task && since && (last || line == "-") && !record[*task];
     if (!fine) return std::nullopt;
     record[*task] = MaintenanceTimes{*since, last};
   }
