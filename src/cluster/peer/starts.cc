@@ -163,8 +163,6 @@ void Starts::decode(BytesView text) {
   cluster_id_ = take_until(text, '\n');
   own_ = start_history_of(take_until(text, '\n')).value_or(StartHistory());
   while (!text.empty()) {
-    const std::size_t end = text.find('\n');
-    if (end == BytesView::npos) return;
     std::uint64_t member = 0;
     SeenStart seen;
     if (!take(text, member, ' ') || !take(text, seen.count, ' ') || !take(text, seen.id, '\n')) {
