@@ -136,29 +136,22 @@ void Deduplicator::answer(raft::Committed& entry, Ticket& ticket, Work& work) {
 
 void Deduplicator::answer_queued(raft::Committed& entry, const Ticket& ticket, Work& work) {
   WriteProposal* const proposal = waiting_proposal(entry);
+  if (proposal == nullptr) {
+    if (!is_own_batch(ticket)) return;
+    MutexLock lock(mutex_);
+    if (listener_ == nullptr) return;
+    return listener_->on_stream_applied(ticket.place->epoch, ticket.place->first, entry.index,
+                                        std::move(work.results));
+  }
   switch (ticket.queued) {
     case Queued::kNew:
-      if (proposal != nullptr) {
-        proposal->applied(entry.index, std::move(work.results));
-      } else if (is_own_batch(ticket)) {
-        MutexLock lock(mutex_);
-        if (listener_ == nullptr) return;
-        listener_->on_stream_applied(ticket.place->epoch, ticket.place->first, entry.index,
-                                     std::move(work.results));
-      }
-      return;
+      return proposal->applied(entry.index, std::move(work.results));
     case Queued::kSeen:
-      if (proposal != nullptr)
-        proposal->applied(entry.index, results_before(ticket, entry.payload()));
-      return;
+      return proposal->applied(entry.index, results_before(ticket, entry.payload()));
     case Queued::kEarly:
-      if (proposal != nullptr)
-        proposal->failed({Code::kUnavailable, "a batch before it is missing"});
-      return;
+      return proposal->failed({Code::kUnavailable, "a batch before it is missing"});
     case Queued::kLate:
-      if (proposal != nullptr)
-        proposal->failed({Code::kUnavailable, "its queue has been started anew since"});
-      return;
+      return proposal->failed({Code::kUnavailable, "its queue has been started anew since"});
   }
 }
 
