@@ -112,10 +112,11 @@ void Cluster::open(replica::Store& store, std::uint64_t epoch) {
     source_->expire();
     // If that fails, as on a full disk, the next look tries again.
     (void)starts_.save(store.member().cluster_id());
-    look_for_leader();
-    hand_over_if_damaged();
-    look_for_backup();
-    compare_clocks();
+    if (store_.load() == nullptr) return;  // open() has not ended
+    look_for_leader(store);
+    hand_over_if_damaged(store);
+    look_for_backup(store);
+    compare_clocks(store);
   };
   members_ = std::make_unique<membership::MembersService>(
       *own_, client_, clock_, counters_.membership, std::move(members),
@@ -393,13 +394,11 @@ void Cluster::ask_meta(const std::string& address, std::chrono::nanoseconds time
   client_.fetch(std::move(call), kMetaBytesMax, std::move(again));
 }
 
-void Cluster::look_for_leader() {
-  replica::Store* store = store_;
-  if (store == nullptr) return;
-  const replica::Membership membership = store->member().membership();
+void Cluster::look_for_leader(replica::Store& store) {
+  const replica::Membership membership = store.member().membership();
   // A node without a cluster reports on its search itself. A removed node knows the reason.
   const bool expects_one = membership.contains(options_.raft_id);
-  if (!leader_watch_.look(!expects_one || store->member().leader().has_value(), clock_.now()))
+  if (!leader_watch_.look(!expects_one || store.member().leader().has_value(), clock_.now()))
     return;
   std::set<raft::RaftId> reached;
   for (const peer::RaftTransport::PeerReport& peer : transport_.report()) {
@@ -410,10 +409,8 @@ void Cluster::look_for_leader() {
                                 membership, reached));
 }
 
-void Cluster::hand_over_if_damaged() {
-  replica::Store* store = store_;
-  if (store == nullptr || !store->integrity().awaits_replacement() || !store->member().is_leader())
-    return;
+void Cluster::hand_over_if_damaged(replica::Store& store) {
+  if (!store.integrity().awaits_replacement() || !store.member().is_leader()) return;
   if (clock_.now() < next_hand_over_) return;
   next_hand_over_ = clock_.now() + kHandOverEvery;
   members_->hand_over("", [](const Status& status) {
@@ -421,14 +418,11 @@ void Cluster::hand_over_if_damaged() {
   });
 }
 
-void Cluster::look_for_backup() {
-  replica::Store* store = store_;
-  if (store == nullptr || !store->view().awaits_backup() || !store->member().is_leader() ||
-      has_backup_)
-    return;
+void Cluster::look_for_backup(replica::Store& store) {
+  if (!store.view().awaits_backup() || !store.member().is_leader() || has_backup_) return;
   if (clock_.now() < backup_sought_at_ + kSeekBackupEvery) return;
   backup_sought_at_ = clock_.now();
-  const replica::Membership membership = store->member().membership();
+  const replica::Membership membership = store.member().membership();
   for (const auto& [id, entry] : membership.entries()) {
     if (id == options_.raft_id || !entry.votes) continue;
     ask_meta(entry.member.raft_address, kPatience,
@@ -442,11 +436,9 @@ void Cluster::look_for_backup() {
   }
 }
 
-void Cluster::compare_clocks() {
-  replica::Store* store = store_;
-  if (store == nullptr || !store->member().is_leader() || !clock_check_.is_due(clock_.now()))
-    return;
-  const replica::Membership membership = store->member().membership();
+void Cluster::compare_clocks(replica::Store& store) {
+  if (!store.member().is_leader() || !clock_check_.is_due(clock_.now())) return;
+  const replica::Membership membership = store.member().membership();
   for (const auto& [id, entry] : membership.entries()) {
     if (id == options_.raft_id) continue;
     const WallTime asked = clock_.wall_now();

@@ -189,12 +189,12 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] net::Call call_for_meta(const std::string& address,
                                         std::chrono::nanoseconds timeout);
   // On the thread of the members' service.
-  void look_for_leader();
+  void look_for_leader(replica::Store& store);
   // Gives up leadership: a leader with a damaged database cannot be sent a snapshot.
-  void hand_over_if_damaged();
-  void look_for_backup();
+  void hand_over_if_damaged(replica::Store& store);
+  void look_for_backup(replica::Store& store);
   // Asks all members for their time, now and then, while this node leads.
-  void compare_clocks();
+  void compare_clocks(replica::Store& store);
   static void say_clock_differs(const snapshot::Member& member, std::chrono::seconds ahead);
 
   const Options options_;
