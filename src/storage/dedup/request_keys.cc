@@ -23,6 +23,7 @@ Bytes key_with_owner(const command::RequestReader& request) {
 }  // namespace
 
 std::optional<RequestResult> RequestKeys::find(const command::RequestReader& request) const {
+  if (request.key().empty()) return std::nullopt;
   const Bytes own = key_with_owner(request);
   return find(by_key_.contains(own) ? BytesView(own) : request.key(), fingerprint_of(request));
 }

@@ -38,9 +38,9 @@ class RequestKeys {
   void add(BytesView key, const Fingerprint& fingerprint, const command::RequestResult& result,
            raft::Index index = {});
 
-  // These two take the key and the fingerprint from a request, which must have a key. From cluster
-  // level 5 on, a new key belongs to the request's user. Older keys have no known owner, and hold
-  // for all users, so that a retry is also recognized after the level has risen.
+  // These two take the key and the fingerprint from a request; add() needs one with a key. From
+  // cluster level 5 on, a new key belongs to the request's user. Older keys have no known owner,
+  // and hold for all users, so that a retry is also recognized after the level has risen.
   [[nodiscard]] std::optional<command::RequestResult> find(
       const command::RequestReader& request) const;
   void add(const command::RequestReader& request, const command::Header& entry,

@@ -351,7 +351,6 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
     result.is_refused = command::has_detailed_outcomes(writer_.level());
     return true;
   }
-  if (reader.key().empty()) return false;
   std::optional<command::RequestResult> known = outcomes_.keys().find(reader);
   if (!known) return false;
   result = std::move(*known);

@@ -163,15 +163,12 @@ std::vector<command::RequestResult> Deduplicator::results_before(const Ticket& t
   const raft::RaftId member(ticket.place->member);
   for (std::size_t i = 0; i < results.size(); i++) {
     const command::RequestReader request(decoded->requests[i]);
-    if (!request.key().empty()) {
-      auto known = outcomes_.keys().find(request);
-      if (known) {
-        results[i] = std::move(*known);
-        // As far as this node knows, this was the request that ran.
-        using Key = command::RequestResult::Key;
-        if (results[i].key == Key::kReplayed) results[i].key = Key::kFirst;
-        continue;
-      }
+    if (auto known = outcomes_.keys().find(request)) {
+      results[i] = std::move(*known);
+      // As far as this node knows, this was the request that ran.
+      using Key = command::RequestResult::Key;
+      if (results[i].key == Key::kReplayed) results[i].key = Key::kFirst;
+      continue;
     }
     results[i] = outcomes_.verdict(member, ticket.place->first + i).to_result();
   }
@@ -179,14 +176,12 @@ std::vector<command::RequestResult> Deduplicator::results_before(const Ticket& t
 }
 
 std::optional<raft::Index> Deduplicator::index_of_key(BytesView batch) const {
-  const command::RequestReader reader(command::first_request(batch));
-  const auto known = reader.key().empty() ? std::nullopt : outcomes_.keys().find(reader);
+  const auto known = outcomes_.keys().find(command::RequestReader(command::first_request(batch)));
   return known && known->index != 0 ? std::optional(raft::Index(known->index)) : std::nullopt;
 }
 
 bool Deduplicator::has_applied(BytesView request) const {
-  const command::RequestReader reader(request);
-  return !reader.key().empty() && outcomes_.keys().find(reader).has_value();
+  return outcomes_.keys().find(command::RequestReader(request)).has_value();
 }
 
 }  // namespace rqlite::replica
