@@ -158,6 +158,10 @@ void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
       [reply, maker = std::shared_ptr(std::move(maker))] { reply->send(maker->make()); });
 }
 
+net::Response json_response(Bytes json, bool pretty) {
+  return net::Response::json(pretty ? indent_json(json) : std::move(json));
+}
+
 net::Response results_response(results::ResultsJson::Text text, const std::string& served_by) {
   net::Response response = text.impossible.empty()
                                ? net::Response::json(std::move(text.json))

@@ -104,6 +104,9 @@ net::Response queue_wait_timeout(std::uint64_t number);
 void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
                std::unique_ptr<net::ResponseMaker> maker);
 
+// A response with compact `json`, which it indents if `pretty`.
+net::Response json_response(Bytes json, bool pretty);
+
 // The response with the results, or the reason why there are none.
 net::Response results_response(results::ResultsJson::Text text, const std::string& served_by);
 

@@ -108,11 +108,6 @@ class Roll : public std::enable_shared_from_this<Roll> {
   Nodes nodes_ GUARDED_BY(mutex_);
 };
 
-net::Response answer(bool pretty, const JsonTree& tree) {
-  Bytes json = tree.to_json();
-  return net::Response::json(pretty ? indent_json(json) : std::move(json));
-}
-
 }  // namespace
 
 void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
@@ -133,7 +128,7 @@ void nodes(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> re
     } else {
       for (auto& [id, each] : nodes) tree[id] = std::move(each);
     }
-    reply->send(answer(pretty, tree));
+    reply->send(json_response(tree.to_json(), pretty));
   };
   std::make_shared<Roll>(all ? members : members.voting(), leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));
@@ -147,7 +142,7 @@ void show_leader(LocalNode& node, const net::Request& request, std::shared_ptr<n
   if (!members.contains(leader)) return none();
   const net::Parameters& parameters = request.parameters;
   auto then = [reply, pretty = parameters.has("pretty")](const Nodes& nodes) {
-    reply->send(answer(pretty, nodes.begin()->second));
+    reply->send(json_response(nodes.begin()->second.to_json(), pretty));
   };
   std::make_shared<Roll>(members.only(leader), leader, std::move(then))
       ->call(node, parameters.duration("timeout", kDefaultTimeout));

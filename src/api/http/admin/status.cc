@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/request_options.h"
 #include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
 #include "common/base/secrets.h"
@@ -43,8 +44,7 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
   if (!key.empty()) {
     return net::Response::json(without_secrets(tree.at(key).to_json(JsonTree::Records::kSorted)));
   }
-  Bytes json = without_secrets(tree.to_json());
-  return net::Response::json(parameters.has("pretty") ? indent_json(json) : std::move(json));
+  return json_response(without_secrets(tree.to_json()), parameters.has("pretty"));
 }
 
 // The line of /readyz for what this node knows without asking another; empty if it is ready.

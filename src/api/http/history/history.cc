@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/http/history/history_job.h"
+#include "api/http/request_options.h"
 #include "api/monitoring/writers.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
@@ -29,10 +30,6 @@ constexpr std::uint64_t kListedWritesMax = 1000;
 // After an erasure, history begins at a snapshot, which long reads can delay.
 constexpr Nanos kRecordingWaitMax = std::chrono::seconds(30);
 constexpr Nanos kRecordingPollInterval = std::chrono::milliseconds(10);
-
-net::Response history_json(const JsonTree& tree, bool pretty) {
-  return net::Response::json(pretty ? indent_json(tree.to_json()) : tree.to_json());
-}
 
 Result<std::uint64_t> parse_history_count(std::string_view text) {
   if (const std::optional<std::uint64_t> number = to_number(text)) return *number;
@@ -115,7 +112,7 @@ void list_history_here(LocalNode& node, net::Request& request,
       [reply, filter = *filter, has_others = node.member().membership().entries().size() > 1,
        pretty = request.parameters.has("pretty")](history::Service::Context& context) {
         const Result<JsonTree> page = listed_page(context, filter, has_others);
-        if (page.ok()) reply->send(history_json(*page, pretty));
+        if (page.ok()) reply->send(json_response(page->to_json(), pretty));
         return page.status();
       },
       history::Jobs::Lane::kLists);
@@ -173,7 +170,7 @@ void list_jobs_here(LocalNode& node, net::Request& request,
   }
   JsonTree tree;
   tree["jobs"] = JsonTree::array(std::move(jobs));
-  reply->send(history_json(tree, request.parameters.has("pretty")));
+  reply->send(json_response(tree.to_json(), request.parameters.has("pretty")));
 }
 
 void cancel_job_here(LocalNode& node, net::Request& request,

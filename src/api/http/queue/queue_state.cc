@@ -44,8 +44,7 @@ struct Question {
 net::Response state_of(const Question& asked, std::string_view state, Bytes results = {}) {
   Bytes json = "{\"sequence_number\":" + std::to_string(asked.number) + ",\"state\":\"";
   json.append(state).append("\"").append(results).append("}");
-  if (asked.options.format.pretty) json = indent_json(json);
-  return with_node(net::Response::json(std::move(json)),
+  return with_node(json_response(std::move(json), asked.options.format.pretty),
                    asked.node_id ? percent_encode(*asked.node_id) : asked.node->encoded_id());
 }
 
@@ -204,7 +203,7 @@ void whole_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   }
   const auto send = [&node, reply,
                      is_pretty = request.parameters.has("pretty")](const Bytes& json) {
-    reply->send(with_node(net::Response::json(is_pretty ? indent_json(json) : json), node));
+    reply->send(with_node(json_response(json, is_pretty), node));
   };
   if (!asks_all) return send(own_queue_json(node));
   ask_other_nodes(node, request, "", kQueueStateTimeout,

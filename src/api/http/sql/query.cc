@@ -371,7 +371,7 @@ net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool
     append_json_real(json, *seconds);
   }
   json += '}';
-  return net::Response::json(options.format.pretty ? indent_json(json) : std::move(json));
+  return json_response(std::move(json), options.format.pretty);
 }
 
 }  // namespace
