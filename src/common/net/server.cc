@@ -16,6 +16,7 @@
 #include "common/base/pause.h"
 #include "common/base/thread.h"
 #include "common/net/connection.h"
+#include "common/net/error_text.h"
 #include "common/net/socket.h"
 
 namespace rqlite::net {
@@ -187,10 +188,7 @@ Status Server::Impl::listen() {
     return {Code::kFailed,
             "listen tcp " + options_.host + ":" + options_.port + ": " + error.message()};
   }
-  const tcp::endpoint bound = acceptor_->local_endpoint(error);
-  address_ = (bound.address().is_v6() ? "[" + bound.address().to_string() + "]"
-                                      : bound.address().to_string()) +
-             ":" + std::to_string(bound.port());
+  address_ = text_of(acceptor_->local_endpoint(error));
   accept_again_.emplace(io);
   return {};
 }

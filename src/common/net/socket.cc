@@ -10,6 +10,8 @@
 #include <array>
 #include <cerrno>
 
+#include "common/net/error_text.h"
+
 namespace rqlite::net {
 
 namespace asio = boost::asio;
@@ -47,9 +49,7 @@ std::string Socket::client_address() const {
   Error error;
   const asio::ip::tcp::endpoint endpoint = tcp_.remote_endpoint(error);
   if (error) return "a client that is gone";
-  const std::string address = endpoint.address().to_string();
-  return (endpoint.address().is_v6() ? "[" + address + "]" : address) + ":" +
-         std::to_string(endpoint.port());
+  return text_of(endpoint);
 }
 
 void Socket::send_without_delay() {
