@@ -167,20 +167,12 @@ Status Server::Impl::listen() {
   acceptor_.emplace(io);
   if (on_all_interfaces) {
     // Accept IPv4 and IPv6 if the system supports both.
-    const tcp::endpoint any(tcp::v6(), endpoint.port());
     acceptor_->open(tcp::v6(), error);
     if (!error) acceptor_->set_option(asio::ip::v6_only(false), error);
-    if (error) {
-      error = {};
-      if (acceptor_->is_open()) acceptor_->close();
-      endpoint = tcp::endpoint(tcp::v4(), endpoint.port());
-      acceptor_->open(tcp::v4(), error);
-    } else {
-      endpoint = any;
-    }
-  } else {
-    acceptor_->open(endpoint.protocol(), error);
+    if (error) acceptor_->close();
+    endpoint = tcp::endpoint(error ? tcp::v4() : tcp::v6(), endpoint.port());
   }
+  if (!acceptor_->is_open()) acceptor_->open(endpoint.protocol(), error);
   if (!error) acceptor_->set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor_->bind(endpoint, error);
   if (!error) acceptor_->listen(4096, error);
