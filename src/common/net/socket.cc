@@ -52,10 +52,7 @@ std::string Socket::client_address() const {
   return text_of(endpoint);
 }
 
-void Socket::send_without_delay() {
-  Error ignored;
-  tcp_.set_option(asio::ip::tcp::no_delay(true), ignored);
-}
+void Socket::send_without_delay() { set_option(IPPROTO_TCP, TCP_NODELAY, 1); }
 
 void Socket::keep_little_unsent(int bytes) { set_option(IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes); }
 
@@ -139,16 +136,7 @@ Socket::Attempt Socket::try_write_tls(std::span<const std::string_view> pieces) 
 }
 
 Socket::Attempt Socket::attempt_of(const TlsSession::Step& step) {
-  switch (step.outcome) {
-    case TlsSession::Outcome::kDone:
-    case TlsSession::Outcome::kWantsRead:
-    case TlsSession::Outcome::kWantsWrite:
-      return {step.outcome, step.bytes};
-    case TlsSession::Outcome::kEnd:
-    case TlsSession::Outcome::kFailed:
-      return {step.outcome, 0, error_of(step)};
-  }
-  return {TlsSession::Outcome::kFailed, 0, error_of(step)};
+  return {step.outcome, step.bytes, wants_more(step) ? Error() : error_of(step)};
 }
 
 Socket::Attempt Socket::attempt_failed(TlsSession::Outcome if_it_would_block) {
@@ -157,13 +145,8 @@ Socket::Attempt Socket::attempt_failed(TlsSession::Outcome if_it_would_block) {
 }
 
 bool Socket::send_now(std::string_view bytes) {
-  if (tls_) {
-    const TlsSession::Step step = tls_->write(bytes);
-    return step.outcome == TlsSession::Outcome::kDone && step.bytes == bytes.size();
-  }
-  const ssize_t sent =
-      ::send(tcp_.native_handle(), bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  return sent >= 0 && static_cast<std::size_t>(sent) == bytes.size();
+  const Attempt attempt = try_write({&bytes, 1});
+  return attempt.outcome == TlsSession::Outcome::kDone && attempt.bytes == bytes.size();
 }
 
 bool Socket::client_is_gone() {
