@@ -248,7 +248,6 @@ class Store final : private Applier::Listener, private Proposer::Log {
   // Returns the snapshot that the store starts from.
   Result<snapshot::SnapshotRecord> recover();
   // The steps of start() after the recovery, in their order.
-  Status open_outcomes(const snapshot::SnapshotRecord& record);
   Status open_writer(const snapshot::SnapshotRecord& record);
   Status open_snapshotter(const snapshot::SnapshotRecord& record);
   void start_applying(const snapshot::SnapshotRecord& record);

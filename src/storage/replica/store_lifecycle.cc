@@ -103,7 +103,7 @@ Status Store::start() {
   view_.begin(raft_id_, record->index == raft::Index());
   on_members({record->index, record->term, record->conf_state, record->state});
 
-  RETURN_IF_ERROR(open_outcomes(*record));
+  RETURN_IF_ERROR(open_outcomes(files_, paths_.raft(), record->state, outcomes_, journal_));
   RETURN_IF_ERROR(open_writer(*record));
   RETURN_IF_ERROR(open_snapshotter(*record));
   start_applying(*record);
@@ -112,19 +112,6 @@ Status Store::start() {
   maintenance_ = std::make_unique<Maintenance>(options_.maintenance, files_, paths_.maintenance(),
                                                clock_, maintenance_work_);
   watch_thread_ = Thread("apply-watch", [this] { watch_applying(); });
-  return {};
-}
-
-Status Store::open_outcomes(const snapshot::SnapshotRecord& record) {
-  outcomes_.restore(record.state.positions, known_nodes(record.state));
-  bool known = true;
-  Result<std::unique_ptr<dedup::OutcomeJournal>> journal = dedup::OutcomeJournal::open(
-      files_, paths_.raft(), record.state.journal, [this, &known](dedup::OutcomeRecord each) {
-        known = outcomes_.restore(std::move(each)) && known;
-      });
-  if (!journal.ok()) return journal.error();
-  if (!known) return dedup::unknown_outcomes();
-  journal_ = std::move(*journal);
   return {};
 }
 

@@ -184,4 +184,18 @@ bool Deduplicator::has_applied(BytesView request) const {
   return outcomes_.keys().find(command::RequestReader(request)).has_value();
 }
 
+Status open_outcomes(FileSystem& files, const std::string& directory,
+                     const snapshot::ReplicatedState& state, dedup::ClientSessions& outcomes,
+                     std::unique_ptr<dedup::OutcomeJournal>& journal) {
+  outcomes.restore(state.positions, known_nodes(state));
+  bool known = true;
+  Result<std::unique_ptr<dedup::OutcomeJournal>> opened = dedup::OutcomeJournal::open(
+      files, directory, state.journal,
+      [&](dedup::OutcomeRecord each) { known = outcomes.restore(std::move(each)) && known; });
+  if (!opened.ok()) return opened.error();
+  if (!known) return dedup::unknown_outcomes();
+  journal = std::move(*opened);
+  return {};
+}
+
 }  // namespace rqlite::replica

@@ -94,4 +94,9 @@ class Deduplicator {
   BatchListener* listener_ GUARDED_BY(mutex_) = nullptr;
 };
 
+// At a start: restores `outcomes` from a snapshot's `state`, and opens its journal in `directory`.
+Status open_outcomes(FileSystem& files, const std::string& directory,
+                     const snapshot::ReplicatedState& state, dedup::ClientSessions& outcomes,
+                     std::unique_ptr<dedup::OutcomeJournal>& journal);
+
 }  // namespace rqlite::replica

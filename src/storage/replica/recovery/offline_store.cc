@@ -25,15 +25,7 @@ Result<std::unique_ptr<OfflineStore>> OfflineStore::open(Options options, FileSy
 }
 
 Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotRecord& record) {
-  outcomes_.restore(record.state.positions, known_nodes(record.state));
-  bool known = true;
-  Result<std::unique_ptr<dedup::OutcomeJournal>> journal = dedup::OutcomeJournal::open(
-      files_, paths_.raft(), record.state.journal, [this, &known](dedup::OutcomeRecord each) {
-        known = outcomes_.restore(std::move(each)) && known;
-      });
-  if (!journal.ok()) return journal.error();
-  if (!known) return dedup::unknown_outcomes();
-  journal_ = std::move(*journal);
+  RETURN_IF_ERROR(open_outcomes(files_, paths_.raft(), record.state, outcomes_, journal_));
   Result<std::unique_ptr<execution::Writer>> writer = execution::Writer::open(
       {.path = paths_.main(), .connection = options_.connection, .capture = options_.capture},
       record.state.session);
