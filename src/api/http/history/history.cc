@@ -205,22 +205,14 @@ bool refuses_erasure(LocalNode&, net::Request& request, net::Reply& reply) {
 
 }  // namespace
 
-Operation list_history_operation() {
-  return {.run = list_history_here, .proxy_options = history_proxy_options};
-}
+Operation list_history_operation() { return history_operation(list_history_here); }
 
 Operation erase_history_operation() {
-  return {.refuses = refuses_erasure,
-          .run = erase_history_here,
-          .proxy_options = history_proxy_options};
+  return history_operation(erase_history_here, refuses_erasure);
 }
 
-Operation list_jobs_operation() {
-  return {.run = list_jobs_here, .proxy_options = history_proxy_options};
-}
+Operation list_jobs_operation() { return history_operation(list_jobs_here); }
 
-Operation cancel_job_operation() {
-  return {.run = cancel_job_here, .proxy_options = history_proxy_options};
-}
+Operation cancel_job_operation() { return history_operation(cancel_job_here); }
 
 }  // namespace rqlite::http

@@ -24,14 +24,18 @@ net::Response failed_history_job(const Status& why, const history::Service::Cont
        why.text() + " (this is the leader's history: ask another member with noleader)"});
 }
 
-}  // namespace
-
 ProxyOptions history_proxy_options(LocalNode&, const net::Request& request) {
   const bool may_write = request.method != "GET" && !request.path.starts_with("/db/query");
   const auto on_failure = [may_write](const Status& why) {
     return may_write ? history_failure(why) : retry_later(why.text());
   };
   return {.on_failure = on_failure, .ends_with_client = true, .is_long = true};
+}
+
+}  // namespace
+
+Operation history_operation(decltype(Operation::run) run, decltype(Operation::refuses) refuses) {
+  return {.refuses = refuses, .run = std::move(run), .proxy_options = history_proxy_options};
 }
 
 void run_history_job(LocalNode& node, const net::Request& request,

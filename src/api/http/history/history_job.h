@@ -14,9 +14,10 @@ namespace rqlite::http {
 
 // What the routes of history and undo share. Call these on the connection's thread.
 
-// Operation::proxy_options of these routes. A follower waits for as long as its client does, unless
-// that has set `timeout`.
-ProxyOptions history_proxy_options(LocalNode& node, const net::Request& request);
+// The operation of such a route. A follower waits for as long as its client does, unless that has
+// set `timeout`.
+Operation history_operation(decltype(Operation::run) run,
+                            decltype(Operation::refuses) refuses = nullptr);
 
 // Submits `job`, and cancels it if the client disconnects. The job sends the response itself, or
 // returns an error, which is sent unless a response has begun. It is not called if it is cancelled

@@ -120,12 +120,8 @@ bool names_a_past_state(const net::Request& request) {
   return asks_for_the_past(request) && (names_one("at") || names_one("before"));
 }
 
-Operation past_query_operation() {
-  return {.run = past_query_here, .proxy_options = history_proxy_options};
-}
+Operation past_query_operation() { return history_operation(past_query_here); }
 
-Operation past_backup_operation() {
-  return {.run = past_backup_here, .proxy_options = history_proxy_options};
-}
+Operation past_backup_operation() { return history_operation(past_backup_here); }
 
 }  // namespace rqlite::http

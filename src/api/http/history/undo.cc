@@ -223,8 +223,6 @@ bool refuses_undo(LocalNode&, net::Request& request, net::Reply& reply) {
 
 }  // namespace
 
-Operation undo_operation() {
-  return {.refuses = refuses_undo, .run = undo_here, .proxy_options = history_proxy_options};
-}
+Operation undo_operation() { return history_operation(undo_here, refuses_undo); }
 
 }  // namespace rqlite::http
