@@ -4,7 +4,6 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/beast/http/field.hpp>
-#include <charconv>
 #include <stdexcept>
 #include <utility>
 
@@ -156,10 +155,11 @@ void Exchange::on_pulled(Result<Bytes> piece) {
   pulling_ = false;
   if (head_done_) return;
   if (!piece.ok()) return fail(piece.error().code(), piece.error().text());
-  char size[20];
-  const auto [end, error] = std::to_chars(size, size + sizeof size, piece->size(), 16);
-  output_.assign(size, end).append("\r\n").append(*piece).append("\r\n");
-  if (piece->empty()) call_.source = nullptr;
+  append_chunk(output_, *piece);
+  if (piece->empty()) {
+    output_ = kLastChunk;
+    call_.source = nullptr;
+  }
   begin_step();
   write_some();
 }
@@ -196,10 +196,8 @@ void Exchange::on_read_error(const Error& error) {
     if (deliver()) finish();
     return;
   }
-  CallEnd failed;
-  failed.stale = kept_ && !received_some_;
-  failed.status = {may_have_sent_ ? Code::kUnknown : Code::kUnavailable, why_unread(error)};
-  end(failed);
+  end({.status = {may_have_sent_ ? Code::kUnknown : Code::kUnavailable, why_unread(error)},
+       .stale = kept_ && !received_some_});
 }
 
 std::string Exchange::why_unread(const Error& error) const {
@@ -385,11 +383,7 @@ void Exchange::give_up(const std::string& why) {
   if (!ended_) fail(may_have_sent_ ? Code::kUnknown : Code::kUnavailable, why);
 }
 
-void Exchange::fail(Code code, std::string why) {
-  CallEnd failed;
-  failed.status = {code, std::move(why)};
-  end(failed);
-}
+void Exchange::fail(Code code, std::string why) { end({.status = {code, std::move(why)}}); }
 
 void Exchange::end(const CallEnd& end) {
   // let_go() may release the last other reference to this object.
