@@ -222,31 +222,27 @@ std::function<bool()> Proposer::change_members(raft::ChangeKind kind, raft::Raft
 }
 
 void Proposer::put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) {
-  propose(command::encode_command(piece, make_header()), std::move(callback));
+  gate_.pass(command::encode_command(piece, make_header()), std::move(callback));
 }
 
 void Proposer::put(const command::Replacement& replacement,
                    std::unique_ptr<WriteCallback> callback) {
-  propose(command::encode_command(replacement, make_header()), std::move(callback));
+  gate_.pass(command::encode_command(replacement, make_header()), std::move(callback));
 }
 
 void Proposer::put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback) {
-  propose(command::encode_command(raise, make_header()), std::move(callback));
+  gate_.pass(command::encode_command(raise, make_header()), std::move(callback));
 }
 
 void Proposer::put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback) {
-  propose(command::encode_command(step, make_header()), std::move(callback));
+  gate_.pass(command::encode_command(step, make_header()), std::move(callback));
 }
 
 void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback) {
   if (!command::has_history(view_.level())) {
     return callback->failed({Code::kUnavailable, "history needs cluster level 4"});
   }
-  propose(command::encode_command(erasure, make_header()), std::move(callback));
-}
-
-void Proposer::propose(Bytes command, std::unique_ptr<WriteCallback> callback) {
-  gate_.pass(std::move(command), std::move(callback));
+  gate_.pass(command::encode_command(erasure, make_header()), std::move(callback));
 }
 
 void Proposer::propose_now(Bytes command, std::unique_ptr<WriteCallback> callback) {

@@ -115,7 +115,6 @@ class Proposer final : public Replacer::Log {
   void submit_between_rounds(Write write);
   [[nodiscard]] ProposeAgain propose_again(const Write& write);
   void propose(Write write, const command::Header& header);
-  void propose(Bytes command, std::unique_ptr<WriteCallback> callback);
   void propose_now(Bytes command, std::unique_ptr<WriteCallback> callback);
 
   Log& log_;
