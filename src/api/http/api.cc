@@ -502,7 +502,10 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
   if (const Status held = hold_memory(route, request, decision.identity.get(), reply); !held.ok()) {
     return reply->send(refused(RequestOptions(request.parameters, node_.counters()), held));
   }
-  if (!request.is_forwarded) reply = note(route, user, request, std::move(reply));
+  if (!request.is_forwarded) {
+    if (route.traits.counts_as_writer) node_.activity().note_write(request, user);
+    reply = node_.activity().watch(request, user, std::move(reply));
+  }
   if (!route.traits.reads || !request.parameters.has("after")) {
     return route.run(node_, user, std::move(request), std::move(reply));
   }
@@ -550,14 +553,6 @@ std::optional<net::Response> Api::refuse_by_size(const Route& route,
   const std::optional<RequestCost> cost = cost_of(route, head);
   const Status fits = cost ? node_.memory().check(cost->of_size(bytes)) : Status();
   return fits.ok() ? std::nullopt : std::optional(net::Response::text(413, fits.text()));
-}
-
-std::shared_ptr<net::Reply> Api::note(const Route& route, const std::string& user,
-                                      const net::Request& request,
-                                      std::shared_ptr<net::Reply> reply) {
-  Activity& activity = node_.activity();
-  if (route.traits.counts_as_writer) activity.note_write(request, user);
-  return activity.watch(request, user, std::move(reply));
 }
 
 std::optional<net::Response> Api::judge(const Route& route, const auth::Decision& decision,

@@ -90,9 +90,6 @@ class Api final : public net::Handler, private LocalNode::Users {
   // Refuses a request whose announced size alone is too much, before its body takes memory.
   [[nodiscard]] std::optional<net::Response> refuse_by_size(const Route& route,
                                                             const net::Request& head) const;
-  // Notes who sends the request; returns the reply to use for it.
-  std::shared_ptr<net::Reply> note(const Route& route, const std::string& user,
-                                   const net::Request& request, std::shared_ptr<net::Reply> reply);
   // `too_large` is the refusal for a request that is allowed.
   Admission admission(const Route& route, const auth::Decision& decision, const Caller& caller,
                       std::optional<net::Response> too_large);
