@@ -31,23 +31,11 @@ constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 constexpr const char* kTypeNames[] = {
     "[]interface {}", "map[string]interface {}", "number", "string", "bool", "<nil>"};
 
-// A parameter's value that owns its bytes.
+// A parameter's value that owns its bytes. It stays where it is parsed, because `view` may refer to
+// `bytes`.
 struct Value {
   sqlite::ValueView view;
   Bytes bytes;
-
-  void set_bytes(sqlite::ValueType type) {
-    view = {};
-    view.type = type;
-  }
-  // A view of this value.
-  [[nodiscard]] sqlite::ValueView get() const {
-    sqlite::ValueView value = view;
-    if (value.type == sqlite::ValueType::kText || value.type == sqlite::ValueType::kBlob) {
-      value.bytes = bytes;
-    }
-    return value;
-  }
 };
 
 // Decodes a string of the form x'hex'; false if it has another form.
@@ -232,7 +220,7 @@ bool StatementsParser::Impl::parse_parameter(ondemand::value& value, StatementsW
     return parse_object(object, to);
   }
   if (!parse_value(value, value_)) return false;
-  to.add_value(value_.get());
+  to.add_value(value_.view);
   return true;
 }
 
@@ -251,7 +239,7 @@ bool StatementsParser::Impl::parse_object(ondemand::object object, StatementsWri
   }
   for (const auto& [name, value] : named) {
     if (!name.empty()) to.add_name(name);
-    to.add_value(value.get());
+    to.add_value(value.view);
   }
   return true;
 }
@@ -275,8 +263,8 @@ bool StatementsParser::Impl::parse_value(ondemand::value& value, Value& to) {
     }
     case json_type::string:
       if (!parse_string(value, to.bytes)) return false;
-      to.set_bytes(decode_hex_literal(to.bytes, to.bytes) ? sqlite::ValueType::kBlob
-                                                          : sqlite::ValueType::kText);
+      to.view = decode_hex_literal(to.bytes, to.bytes) ? sqlite::ValueView::of_blob(to.bytes)
+                                                       : sqlite::ValueView::of_text(to.bytes);
       return true;
     case json_type::array: {
       ondemand::array array;
@@ -319,7 +307,7 @@ bool StatementsParser::Impl::parse_bytes(ondemand::array array, Value& to) {
     if (element.get(value) != simdjson::SUCCESS) return syntax();
     if (!parse_byte(value, to.bytes)) return false;
   }
-  to.set_bytes(sqlite::ValueType::kBlob);
+  to.view = sqlite::ValueView::of_blob(to.bytes);
   return true;
 }
 
