@@ -169,16 +169,12 @@ void ResultsJson::begin_rows(std::vector<std::string> names, std::vector<std::st
 void ResultsJson::plan_objects() {
   order_.resize(names_.size());
   std::iota(order_.begin(), order_.end(), std::size_t{0});
-  std::sort(order_.begin(), order_.end(), [this](std::size_t a, std::size_t b) {
-    return std::tie(names_[a], a) < std::tie(names_[b], b);
+  // Of columns with equal names, the last comes first, and stays.
+  std::ranges::sort(order_, [this](std::size_t a, std::size_t b) {
+    return std::tie(names_[a], b) < std::tie(names_[b], a);
   });
-  // Of columns with equal names, keep the last.
-  std::vector<std::size_t> unique;
-  for (std::size_t i = 0; i < order_.size(); i++) {
-    const bool last = i + 1 == order_.size() || names_[order_[i]] != names_[order_[i + 1]];
-    if (last) unique.push_back(order_[i]);
-  }
-  order_ = std::move(unique);
+  const auto same_name = [this](std::size_t a, std::size_t b) { return names_[a] == names_[b]; };
+  order_.erase(std::unique(order_.begin(), order_.end(), same_name), order_.end());
 }
 
 void ResultsJson::add_row(std::span<const sqlite::ValueView> values) {
