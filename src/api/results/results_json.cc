@@ -305,11 +305,7 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   }
   if (envelope.changes) append_changes(json_, *envelope.changes);
   if (envelope.schema_changed) json_ += ",\"schema_changed\":true";
-  for (const std::string& each : envelope.warnings) {
-    json_ += &each == envelope.warnings.data() ? ",\"warnings\":[" : ",";
-    append_json_string(json_, each);
-  }
-  if (!envelope.warnings.empty()) json_ += ']';
+  if (!envelope.warnings.empty()) append_string_array(json_ += ",\"warnings\":", envelope.warnings);
   if (!envelope.transaction.empty()) {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);
@@ -319,10 +315,7 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
     json_ += ",\"session\":";
     append_json_string(json_, envelope.session);
   }
-  if (envelope.seconds && *envelope.seconds != 0) {
-    json_ += ",\"time\":";
-    append_json_real(json_, *envelope.seconds);
-  }
+  if (envelope.seconds) append_time(*envelope.seconds);
   if (envelope.sequence_number) {
     json_ += ",\"sequence_number\":";
     append_json_integer(json_, static_cast<std::int64_t>(*envelope.sequence_number));
