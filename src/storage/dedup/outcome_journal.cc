@@ -195,10 +195,8 @@ Result<std::unique_ptr<OutcomeJournal>> OutcomeJournal::open(FileSystem& files,
                                                              std::uint64_t rewrite_from) {
   std::unique_ptr<OutcomeJournal> journal(
       new OutcomeJournal(files, std::move(directory), extent, rewrite_from));
-  if (extent.sequence != 0) {
-    if (Status status = journal->read(extent, sink); !status.ok()) return status;
-  }
-  if (Status status = journal->remove_others(); !status.ok()) return status;
+  if (extent.sequence != 0) RETURN_IF_ERROR(journal->read(extent, sink));
+  RETURN_IF_ERROR(journal->remove_others());
   return journal;
 }
 

@@ -220,9 +220,7 @@ Result<snapshot::SnapshotRecord> Store::recover() {
                           .skipped = options_.recovery->skipped,
                           .observer = options_.observer},
                          files_, paths_, *snapshot_slot_, clock_);
-  if (Status status = recovery.run(*record); !status.ok()) {
-    return status.with_context("failed to recover node");
-  }
+  RETURN_IF_ERROR(recovery.run(*record).with_context("failed to recover node"));
   return recover_database(files_, paths_, *snapshot_slot_, options_.connection.base_vfs);
 }
 

@@ -153,19 +153,16 @@ Result<bool> make_fresh_start(FileSystem& files, const snapshot::DatabaseFiles& 
   const snapshot::DatabaseFiles away(paths.put_away());
   const Result<FileSystem::Kind> log_away = files.kind(away.raft());
   if (!log_away.ok()) return log_away.error();
-  auto make = [&]() -> Status {
-    if (*log_away == FileSystem::Kind::kNothing) RETURN_IF_ERROR(put_away(files, paths, away));
-    RETURN_IF_ERROR(files.remove(paths.main()));
-    RETURN_IF_ERROR(files.remove(paths.wal()));
-    RETURN_IF_ERROR(files.remove(paths.shm()));
-    RETURN_IF_ERROR(files.remove_all(paths.set_aside()));
-    RETURN_IF_ERROR(files.remove_all(paths.raft()));
-    RETURN_IF_ERROR(files.remove_all(paths.log_of_rqlite()));
-    RETURN_IF_ERROR(files.sync_directory(paths.directory));
-    RETURN_IF_ERROR(files.remove(paths.fresh_start()));
-    return files.sync_directory(paths.directory);
-  };
-  if (Status status = make(); !status.ok()) return status;
+  if (*log_away == FileSystem::Kind::kNothing) RETURN_IF_ERROR(put_away(files, paths, away));
+  RETURN_IF_ERROR(files.remove(paths.main()));
+  RETURN_IF_ERROR(files.remove(paths.wal()));
+  RETURN_IF_ERROR(files.remove(paths.shm()));
+  RETURN_IF_ERROR(files.remove_all(paths.set_aside()));
+  RETURN_IF_ERROR(files.remove_all(paths.raft()));
+  RETURN_IF_ERROR(files.remove_all(paths.log_of_rqlite()));
+  RETURN_IF_ERROR(files.sync_directory(paths.directory));
+  RETURN_IF_ERROR(files.remove(paths.fresh_start()));
+  RETURN_IF_ERROR(files.sync_directory(paths.directory));
   return true;
 }
 
