@@ -177,18 +177,8 @@ std::shared_ptr<SSL_CTX> TlsDialer::make(const TlsAuthorities& authorities) cons
 
 std::unique_ptr<TlsSession> TlsDialer::new_session(int socket, const std::string& host) {
   const std::shared_ptr<SSL_CTX> context = identity_->context();
-  {
-    MutexLock lock(mutex_);
-    sessions_++;
-  }
   return TlsSession::of_client(*context, socket,
                                options_.server_name.empty() ? host : options_.server_name);
-}
-
-TlsDialer::Report TlsDialer::report() const {
-  const TlsIdentity::Report identity = identity_->report();
-  MutexLock lock(mutex_);
-  return {sessions_, identity.reloads, identity.failed_reloads, identity.expires};
 }
 
 }  // namespace rqlite::net

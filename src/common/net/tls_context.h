@@ -106,15 +106,6 @@ class TlsDialer {
   // they have changed.
   std::unique_ptr<TlsSession> new_session(int socket, const std::string& host);
 
-  struct Report {
-    std::uint64_t sessions = 0;  // begun
-    std::uint64_t reloads = 0;
-    std::uint64_t failed_reloads = 0;
-    WallTime expires;  // of the certificate in use; WallTime::max() without one
-  };
-  [[nodiscard]] Report report() const EXCLUDES(mutex_);
-  [[nodiscard]] const Options& options() const { return options_; }
-
  private:
   explicit TlsDialer(Options options);
 
@@ -123,9 +114,6 @@ class TlsDialer {
 
   const Options options_;
   std::unique_ptr<TlsIdentity> identity_;  // constant after open()
-
-  mutable Mutex mutex_;
-  std::uint64_t sessions_ GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace rqlite::net

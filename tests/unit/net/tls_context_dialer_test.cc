@@ -253,9 +253,6 @@ TEST_F(TlsDialerTest, OurCertificateChangesWithItsFiles) {
   // After an invalid file, the last valid pair stays in use.
   put("/our-key", "nothing");
   EXPECT_EQ(shake_hands(), "ok");
-  EXPECT_EQ(opened->report().sessions, 3u);
-  EXPECT_EQ(opened->report().reloads, 1u);
-  EXPECT_EQ(opened->report().failed_reloads, 1u);
 }
 
 TEST_F(TlsDialerTest, OldProtocolsAreNotSpoken) {
