@@ -209,9 +209,6 @@ void ForwardedWrites::restore(OutcomeRecord record, const KeptOutcome& outcome) 
   }
 }
 
-OriginNumbers::OriginNumbers(raft::RaftId member, std::uint64_t epoch)
-    : OriginNumbers(member, epoch, ForwardedWrites::Limits{}.unanswered) {}
-
 OriginNumbers::OriginNumbers(raft::RaftId member, std::uint64_t epoch, std::size_t unanswered_max)
     : member_(member), epoch_(epoch), unanswered_max_(unanswered_max) {}
 

@@ -134,8 +134,8 @@ class ForwardedWrites {
 class OriginNumbers {
  public:
   // `epoch` must be greater than at any earlier start of this member, whatever its clock says.
-  OriginNumbers(raft::RaftId member, std::uint64_t epoch);
-  OriginNumbers(raft::RaftId member, std::uint64_t epoch, std::size_t unanswered_max);
+  OriginNumbers(raft::RaftId member, std::uint64_t epoch,
+                std::size_t unanswered_max = ForwardedWrites::Limits{}.unanswered);
 
   // Returns the origin for a new write. end() must follow.
   [[nodiscard]] command::Origin begin() EXCLUDES(mutex_);
