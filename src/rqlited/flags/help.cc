@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <cstddef>
 #include <string_view>
+
+#include "common/base/text.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -56,9 +57,7 @@ constexpr std::array kFlagGroups{
 const FlagGroup& group_of_flag(std::string_view name) {
   for (const FlagGroup& group : kFlagGroups) {
     for (std::string_view rest = group.prefixes; !rest.empty();) {
-      const std::size_t blank = rest.find(' ');
-      if (name.starts_with(rest.substr(0, blank))) return group;
-      rest.remove_prefix(blank + 1);
+      if (name.starts_with(take_until(rest, ' '))) return group;
     }
   }
   return kFlagGroups.back();

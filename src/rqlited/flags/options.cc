@@ -1,9 +1,9 @@
 #include "rqlited/flags/options.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <optional>
 
@@ -25,10 +25,8 @@ namespace rqlite::rqlited {
 namespace {
 
 bool is_port(const std::string& text) {
-  unsigned port = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, port);
-  return !text.empty() && error == std::errc() && stop == end && port <= 65535;
+  const std::optional<std::uint64_t> port = to_number(text);
+  return port && *port <= 65535;
 }
 
 // A number, but not a valid port. A port may also be a name: "http".
@@ -44,11 +42,8 @@ bool is_header_value(const std::string& text) {
   return std::none_of(text.begin(), text.end(), is_ascii_control);
 }
 
-bool begins_with_http(std::string text) {
-  text.resize(std::min<std::size_t>(text.size(), 4));
-  std::transform(text.begin(), text.end(), text.begin(),
-                 [](char c) { return static_cast<char>(c | 0x20); });
-  return text == "http";
+bool begins_with_http(std::string_view text) {
+  return equal_ignoring_case(text.substr(0, 4), "http");
 }
 
 // A node's founding record has room for this many.
@@ -346,6 +341,8 @@ CommandLine exit_with(int code, std::string output) {
   return line;
 }
 
+CommandLine fatal(const std::string& why) { return exit_with(1, "fatal: " + why + "\n"); }
+
 }  // namespace
 
 CommandLine parse_command_line(const std::vector<std::string>& arguments,
@@ -362,59 +359,46 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
       // Again at the end, because the flags fill more than a screen.
       return exit_with(2, fmt::format("{0}\n{1}\n{0}\n", parsed.error, full_help(flags)));
     case Flags::Outcome::kRefused:
-      return exit_with(1, "fatal: " + parsed.error + "\n");
+      return fatal(parsed.error);
     case Flags::Outcome::kOk:
       break;
   }
   if (options.version) return exit_with(0, version_line + "\n");
   Status set = apply_file(flags, settings_path(flags, options, environment));
   if (set.ok()) set = apply_environment(flags, environment);
-  if (!set.ok()) return exit_with(1, "fatal: " + set.text() + "\n");
+  if (!set.ok()) return fatal(set.text());
   (void)flags.parse(arguments);  // again: arguments override the rest
   options.has_raft_snap_wal_size = flags.was_given("raft-snap-wal-size");
   line.unknown_variables = unknown_variables(flags, environment);
-  if (const std::optional<std::string> wrong = validate_reap_times(flags, options)) {
-    return exit_with(1, "fatal: " + *wrong + "\n");
-  }
-  if (const std::optional<std::string> wrong = validate_protection(flags)) {
-    return exit_with(1, "fatal: " + *wrong + "\n");
-  }
-  if (const std::optional<std::string> wrong = read_history_flags(flags, options)) {
-    return exit_with(1, "fatal: " + *wrong + "\n");
-  }
+  if (const auto wrong = validate_reap_times(flags, options)) return fatal(*wrong);
+  if (const auto wrong = validate_protection(flags)) return fatal(*wrong);
+  if (const auto wrong = read_history_flags(flags, options)) return fatal(*wrong);
   if (repeats_recipient(arguments)) {
-    return exit_with(1, "fatal: give -auto-backup-recipient once, with commas between the keys\n");
+    return fatal("give -auto-backup-recipient once, with commas between the keys");
   }
   if (parsed.rest.size() > 1) {
-    std::string extra;
-    for (std::size_t i = 1; i < parsed.rest.size(); i++) {
-      extra += (i > 1 ? " " : "") + parsed.rest[i];
-    }
-    return exit_with(1, "arguments after data directory (" + parsed.rest[0] +
-                            ") are not accepted ([" + extra + "])\n");
+    return exit_with(
+        1, fmt::format("arguments after data directory ({}) are not accepted ([{}])\n",
+                       parsed.rest[0], fmt::join(parsed.rest.begin() + 1, parsed.rest.end(), " ")));
   }
   if (!parsed.rest.empty()) options.data_directory = trimmed(parsed.rest[0]);
   if (options.http_adv_addr.empty()) options.http_adv_addr = options.http_addr;
   if (options.raft_adv_addr.empty()) options.raft_adv_addr = options.raft_addr;
   if (options.node_id.empty()) options.node_id = options.raft_adv_addr;
-  if (const std::optional<std::string> wrong = validate(options)) {
-    return exit_with(1, "fatal: " + *wrong + "\n");
-  }
+  if (const auto wrong = validate(options)) return fatal(*wrong);
   std::error_code error;
   const std::filesystem::path absolute = std::filesystem::absolute(options.data_directory, error);
-  if (error) return exit_with(1, "fatal: " + error.message() + "\n");
+  if (error) return fatal(error.message());
   options.data_directory = absolute.lexically_normal().string();
   if (options.data_directory.size() > 1 && options.data_directory.back() == '/') {
     options.data_directory.pop_back();
   }
-  if (const std::optional<std::string> wrong = settle_vacuum_into_dir(options)) {
-    return exit_with(1, "fatal: " + *wrong + "\n");
-  }
+  if (const auto wrong = settle_vacuum_into_dir(options)) return fatal(*wrong);
   if (!options.query_log.empty()) {
     const Status status = flags.was_given("slow-query") || flags.was_given("slow-query-parameters")
                               ? invalid("cannot be combined with the flags -slow-query*")
                               : translate_query_log(options, posix_file_system());
-    if (!status.ok()) return exit_with(1, "fatal: -query-log: " + status.text() + "\n");
+    if (!status.ok()) return fatal("-query-log: " + status.text());
   }
   for (const char* name : {"write-queue-retry", "cdc-as", "node-max-request-size", "http-pprof"}) {
     if (!flags.was_given(name)) continue;
@@ -451,10 +435,8 @@ std::uint32_t Options::held(std::uint32_t level) const {
 }
 
 std::uint16_t Options::raft_port() const {
-  const std::string port = raft_addr.substr(raft_addr.rfind(':') + 1);
-  std::uint16_t number = 0;
-  (void)std::from_chars(port.data(), port.data() + port.size(), number);  // validated before
-  return number;
+  const std::optional<std::uint64_t> port = to_number(raft_addr.substr(raft_addr.rfind(':') + 1));
+  return static_cast<std::uint16_t>(port.value_or(0));  // validated before
 }
 
 namespace {
@@ -512,8 +494,7 @@ bool split_address(const std::string& address, std::string& host, std::string& p
   port = address.substr(colon + 1);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string::npos || host.find('[') != std::string::npos ||
-             host.find(']') != std::string::npos) {
+  } else if (host.find_first_of(":[]") != std::string::npos) {
     return false;
   }
   return true;

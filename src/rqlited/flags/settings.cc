@@ -106,9 +106,7 @@ Result<std::vector<FileSetting>> parse_settings_file(std::string_view text) {
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   std::vector<FileSetting> settings;
   for (std::size_t number = 1; !text.empty(); number++) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    std::string_view line = take_until(text, '\n');
     if (line.ends_with('\r')) line.remove_suffix(1);
     line = trimmed(line, kBlanks);
     if (line.empty() || line.front() == '#') continue;
