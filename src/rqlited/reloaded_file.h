@@ -21,6 +21,16 @@ template <typename Content>
 class ReloadedFile {
  public:
   using Shared = std::shared_ptr<const Content>;
+  using Parse = std::function<Result<Shared>(const std::string& path, const Bytes& text)>;
+
+  // `name` is a constant, for the log. `files` and `clock` must outlive this object.
+  ReloadedFile(std::string_view name, Parse parse, const std::string& path, FileSystem& files,
+               const Clock& clock)
+      : name_(name),
+        parse_(std::move(parse)),
+        path_(path),
+        files_(files),
+        file_(files, clock, {path}) {}
 
   // Reads the file at the start. Fails if it is invalid.
   Result<Shared> open() {
@@ -54,18 +64,6 @@ class ReloadedFile {
     }
     return content;
   }
-
- protected:
-  using Parse = std::function<Result<Shared>(const std::string& path, const Bytes& text)>;
-
-  // `name` is a constant, for the log. `files` and `clock` must outlive this object.
-  ReloadedFile(std::string_view name, Parse parse, const std::string& path, FileSystem& files,
-               const Clock& clock)
-      : name_(name),
-        parse_(std::move(parse)),
-        path_(path),
-        files_(files),
-        file_(files, clock, {path}) {}
 
  private:
   const std::string_view name_;

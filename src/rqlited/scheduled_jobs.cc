@@ -25,13 +25,11 @@ std::string time_or_nothing(std::optional<WallTime> time) {
 
 }  // namespace
 
-JobsFile::JobsFile(const std::string& path, const std::string& copies, FileSystem& files,
-                   const Clock& clock)
-    : ReloadedFile("list of jobs", std::bind_front(parse_jobs_file, copies), path, files, clock) {}
-
 ScheduledJobs::ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock)
     : runner_(clock) {
-  if (!path.empty()) file_.emplace(path, copies, posix_file_system(), clock);
+  if (path.empty()) return;
+  file_.emplace("list of jobs", std::bind_front(parse_jobs_file, copies), path, posix_file_system(),
+                clock);
 }
 
 Status ScheduledJobs::open() {

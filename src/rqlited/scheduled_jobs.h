@@ -10,11 +10,7 @@
 
 namespace rqlite::rqlited {
 
-class JobsFile : public ReloadedFile<std::vector<jobs::Job>> {
- public:
-  JobsFile(const std::string& path, const std::string& copies, FileSystem& files,
-           const Clock& clock);
-};
+using JobsFile = ReloadedFile<std::vector<jobs::Job>>;
 
 // -jobs. Without it, all methods do nothing.
 //
