@@ -27,6 +27,7 @@
 #include "rqlited/start/readiness_wait.h"
 #include "rqlited/token_command.h"
 #include "rqlited/version.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -126,7 +127,7 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
   log("rqlited",
       "rqlited starting, version {}, SQLite {}, commit {}, compiler (toolchain) {}, "
       "compiler (command) {}",
-      kVersion, sqlite_version(), kCommit, compiler(), compiler());
+      kVersion, sqlite::library_version(), kCommit, compiler(), compiler());
   log("rqlited", "c++20, target architecture is {}, operating system target is linux",
       architecture());
   log("rqlited", "this is rqlite++ {}", kRelease);
@@ -173,11 +174,10 @@ int run(const std::vector<std::string>& arguments) {
   say_hello(arguments, line);
   keep_private(line.options.data_directory);
   std::optional<Node> node(line.options);
-  const auto stop_is_wanted = [&signals] {
+  const auto stop_is_wanted = [] {
     sigset_t pending;
     sigpending(&pending);
-    return (sigismember(&signals, SIGINT) == 1 && sigismember(&pending, SIGINT) == 1) ||
-           (sigismember(&signals, SIGTERM) == 1 && sigismember(&pending, SIGTERM) == 1);
+    return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
   };
   while (true) {
     Status status = node->start(stop_is_wanted);

@@ -11,8 +11,6 @@ const char* const kVersion = RQLITE_VERSION;
 const char* const kRelease = RQLITE_RELEASE;
 const char* const kCommit = RQLITE_COMMIT;
 
-std::string sqlite_version() { return sqlite::library_version(); }
-
 std::string compiler() {
 #if defined(__clang__)
   return fmt::format("clang-{}.{}", __clang_major__, __clang_minor__);
@@ -23,7 +21,8 @@ std::string compiler() {
 
 std::string version_text() {
   return fmt::format("rqlited {} linux {} c++20 sqlite{} (commit {}, compiler {})\nrqlite++ {}",
-                     kVersion, architecture(), sqlite_version(), kCommit, compiler(), kRelease);
+                     kVersion, architecture(), sqlite::library_version(), kCommit, compiler(),
+                     kRelease);
 }
 
 }  // namespace rqlite::rqlited

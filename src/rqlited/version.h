@@ -12,7 +12,6 @@ extern const char* const kCommit;
 // "rqlited <version> <os> <architecture> <runtime> sqlite<version> (commit …, compiler …)", as
 // in rqlite, and a second line: "rqlite++ <release>".
 std::string version_text();
-std::string sqlite_version();
 std::string compiler();
 
 }  // namespace rqlite::rqlited
