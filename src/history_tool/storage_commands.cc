@@ -67,8 +67,7 @@ class StorageCommands {
                      ": -backup-only restores this backup as it is");
     }
     for (const std::string& each : plan->warnings) screen_.say("warning: " + each);
-    if (const Status status = download(plan->backup, workspace); !status.ok())
-      return status.with_context(plan->backup);
+    RETURN_IF_ERROR(download(plan->backup, workspace).with_context(plan->backup));
     std::string text = plan->backup + ": restored without later writes";
     if (plan->base) {
       const Result<archive::Replayed> done =
@@ -144,8 +143,7 @@ class StorageCommands {
   }
 
   Result<std::string> verify_alone(const std::string& name, const Workspace& workspace) {
-    const Status status = download_checked(name, workspace);
-    if (!status.ok()) return status.with_context(name);
+    RETURN_IF_ERROR(download_checked(name, workspace).with_context(name));
     return name + ": a valid database, without archived writes";
   }
 

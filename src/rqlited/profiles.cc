@@ -106,10 +106,9 @@ std::string cpu_table_of_this_process(Nanos elapsed) {
 
 Result<Profiles> Profiles::create(FileSystem& files, const Paths& paths, const Clock& clock) {
   Profiles profiles(clock);
-  Status status = create_one(files, paths.cpu, "CPU profile", profiles.cpu_);
-  if (status.ok()) status = create_one(files, paths.memory, "memory profile", profiles.memory_);
-  if (status.ok()) status = create_one(files, paths.trace, "trace profile", profiles.trace_);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(create_one(files, paths.cpu, "CPU profile", profiles.cpu_));
+  RETURN_IF_ERROR(create_one(files, paths.memory, "memory profile", profiles.memory_));
+  RETURN_IF_ERROR(create_one(files, paths.trace, "trace profile", profiles.trace_));
   return profiles;
 }
 

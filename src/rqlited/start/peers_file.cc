@@ -133,9 +133,7 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
   if (!text.ok()) return text.error().with_context("failed to read peers file");
   auto peers = membership::parse_peers_file(*text);
   if (!peers.ok()) return peers.error().with_context("failed to read peers file");
-  if (Status status = membership::check_addresses(*peers); !status.ok()) {
-    return status.with_context("failed to recover node");
-  }
+  RETURN_IF_ERROR(membership::check_addresses(*peers).with_context("failed to recover node"));
   if (!replica::has_data(files, paths)) {
     log("store", "this node has no data to recover, and joins the peers that have some");
     RETURN_IF_ERROR(replica::remember_recovered_peers(files, paths, *peers));
