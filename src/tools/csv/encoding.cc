@@ -71,10 +71,6 @@ std::string simplified(std::string_view name) {
   return simple;
 }
 
-bool has_word(std::string_view words, std::string_view word) {
-  return (" " + std::string(words) + " ").find(" " + std::string(word) + " ") != std::string::npos;
-}
-
 std::unique_ptr<void, int (*)(void*)> open_converter(Encoding encoding) {
   const char* const name = entry_of(encoding).system_name;
   void* const converter = name == nullptr ? nullptr : iconv_open("UTF-8", name);
@@ -90,7 +86,8 @@ std::optional<Encoding> encoding_named(std::string_view name) {
   const std::string wanted = simplified(name);
   if (wanted.empty()) return std::nullopt;
   for (const EncodingName& each : kEncodings) {
-    if (wanted == simplified(each.name) || has_word(each.other_names, wanted)) return each.encoding;
+    const bool is_other_name = std::ranges::count(split_trimmed(each.other_names, ' '), wanted) > 0;
+    if (wanted == simplified(each.name) || is_other_name) return each.encoding;
   }
   return std::nullopt;
 }

@@ -98,9 +98,7 @@ bool is_figure(std::string_view text) {
 }
 
 bool may_be_null(std::string_view text) {
-  constexpr std::array<std::string_view, 9> kNulls{"",  "null", "na",   "n/a", "\\n",
-                                                   "-", "nil",  "none", "nan"};
-  return std::ranges::find(kNulls, to_lower(trimmed(text))) != kNulls.end();
+  return is_one_of(trimmed(text), {"", "null", "na", "n/a", "\\n", "-", "nil", "none", "nan"});
 }
 
 }  // namespace rqlite::csv

@@ -61,10 +61,6 @@ class Text {
   const std::function<Status(std::uint64_t bytes)> on_read_;
 };
 
-bool contains(const std::vector<std::string>& texts, std::string_view text) {
-  return std::ranges::find(texts, text) != texts.end();
-}
-
 std::size_t most_frequent_size(const std::vector<std::vector<std::string>>& rows) {
   std::map<std::size_t, std::size_t> counts;
   for (const auto& row : rows) {
@@ -132,7 +128,7 @@ Status TableFile::look_at_rows(const std::vector<std::string>& nulls,
       look_for_blanks(row);
     }
     for (std::size_t i = 0; !nulls.empty() && i < row.fields.size(); i++) {
-      if (!row.are_quoted[i] && contains(nulls, row.fields[i])) survey_.has_plain_null = true;
+      survey_.has_plain_null |= !row.are_quoted[i] && std::ranges::count(nulls, row.fields[i]) > 0;
     }
   }
   survey_.has_blanks_after_separators = fields_after_blank_ > 1 && fields_without_blank_ == 0;
