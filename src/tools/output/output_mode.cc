@@ -45,10 +45,7 @@ std::string csv_field(std::string_view field, std::string_view separator, bool l
   const bool needs_quotes = looks_null || field == "\\." || begins_with_space(field) ||
                             field.find_first_of("\"\r\n") != std::string_view::npos ||
                             field.find(separator) != std::string_view::npos;
-  if (!needs_quotes) return std::string(field);
-  std::string quoted = "\"";
-  for (const char c : field) quoted.append(c == '"' ? 2 : 1, c);
-  return quoted + "\"";
+  return needs_quotes ? sql::quoted_name(field) : std::string(field);
 }
 
 void write_separated(const SqlResult& table, const TableStyle& style, TextSink& to) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/sql/scanner.h"
 #include "tools/csv/row_reader.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/import_plan.h"
@@ -135,12 +136,8 @@ std::string columns_argument(const std::vector<std::string>& columns) {
   std::string list;
   for (const std::string& each : columns) {
     const bool needs_quotes = each == kLeftOut || each.find_first_of(",\"") != std::string::npos;
-    std::string name = each.empty() ? std::string(kLeftOut) : each;
-    for (std::size_t at = 0; needs_quotes && (at = name.find('"', at)) != std::string::npos;
-         at += 2) {
-      name.insert(at, 1, '"');
-    }
-    list += (list.empty() ? "" : ",") + (needs_quotes ? "\"" + name + "\"" : name);
+    const std::string name = each.empty() ? std::string(kLeftOut) : each;
+    list += (list.empty() ? "" : ",") + (needs_quotes ? sql::quoted_name(name) : name);
   }
   return as_word(list);
 }
