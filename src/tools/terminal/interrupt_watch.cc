@@ -6,20 +6,12 @@
 #include <utility>
 
 namespace rqlite::terminal {
-namespace {
-
-sigset_t interrupt_only() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGINT);
-  return signals;
-}
-
-}  // namespace
 
 InterruptWatch::InterruptWatch(std::function<void()> on_interrupt) {
   // Blocked in this thread and those that it starts, the signal waits for sigwait().
-  const sigset_t signals = interrupt_only();
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   thread_ = Thread("interrupts", [this, signals, on_interrupt = std::move(on_interrupt)] {
     while (true) {

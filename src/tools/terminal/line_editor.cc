@@ -4,7 +4,6 @@
 #include <histedit.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,6 +16,7 @@
 #include "common/base/check.h"
 #include "common/base/text_encoding.h"
 #include "tools/terminal/key_reader.h"
+#include "tools/terminal/pager.h"
 #include "tools/terminal/printable.h"
 
 namespace rqlite::terminal {
@@ -39,12 +39,6 @@ std::wstring to_wide(std::string_view text) {
     wide += static_cast<wchar_t>(take_character(text).value_or(U'\ufffd'));
   }
   return wide;
-}
-
-std::size_t terminal_columns() {
-  winsize size{};
-  const bool is_known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
-  return is_known ? size.ws_col : 80;
 }
 
 }  // namespace
@@ -240,11 +234,14 @@ class LineEditor::Implementation {
     const LineInfoW* const info = el_wline(editor_);
     el_cursor(editor_, static_cast<int>(info->lastchar - info->cursor));
   }
-  void replace_line(const std::string& text) const {
+  // Replaces the line by an entry of the history, if there is one.
+  unsigned char recall(const std::optional<std::string>& entry) const {
+    if (!entry) return CC_ERROR;
     move_to_end();
     const LineInfoW* const info = el_wline(editor_);
     el_wdeletestr(editor_, static_cast<int>(info->lastchar - info->buffer));
-    el_winsertstr(editor_, to_wide(text).c_str());
+    el_winsertstr(editor_, to_wide(*entry).c_str());
+    return CC_REFRESH;
   }
 
   // Ends the line, which then shows that it was dropped.
@@ -272,18 +269,12 @@ class LineEditor::Implementation {
 
   static unsigned char go_back(EditLine* editor, int /*key*/) {
     Implementation& self = of(editor);
-    const std::optional<std::string> entry = self.search_.previous(self.line());
-    if (!entry) return CC_ERROR;
-    self.replace_line(*entry);
-    return CC_REFRESH;
+    return self.recall(self.search_.previous(self.line()));
   }
 
   static unsigned char go_forth(EditLine* editor, int /*key*/) {
     Implementation& self = of(editor);
-    const std::optional<std::string> entry = self.search_.next(self.line());
-    if (!entry) return CC_ERROR;
-    self.replace_line(*entry);
-    return CC_REFRESH;
+    return self.recall(self.search_.next(self.line()));
   }
 
   static unsigned char complete(EditLine* editor, int /*key*/) {
@@ -309,7 +300,8 @@ class LineEditor::Implementation {
     constexpr std::size_t kWordsMax = 100;
     std::size_t width = 0;
     for (const std::string& word : words) width = std::max(width, columns_of(printable(word)) + 2);
-    const std::size_t per_line = std::max<std::size_t>(1, terminal_columns() / width);
+    const std::size_t columns = screen_size().columns;
+    const std::size_t per_line = std::max<std::size_t>(1, (columns > 0 ? columns : 80) / width);
     std::string text = "\r\n";
     for (std::size_t i = 0; i < std::min(words.size(), kWordsMax); i++) {
       const std::string word = printable(words[i]);
