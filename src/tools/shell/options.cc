@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <limits>
@@ -21,56 +22,40 @@ struct Option {
   std::string_view name;
   std::string_view default_text;  // that usage() shows; empty: none
   std::string_view description;
-  bool takes_value = true;
+  bool Options::* flag = nullptr;  // that it switches; null: it takes a value
 };
 
 constexpr std::array<Option, 16> kOptions{{
-    {'h', "help", "", "display help information", false},
+    {'h', "help", "", "display help information", &Options::wants_help},
     {'a', "alternatives", "", "comma-separated list of 'host:port' pairs to use as fallback"},
     {'s', "scheme", "http", "protocol scheme (http or https)"},
     {'H', "host", "127.0.0.1", "rqlited host address"},
     {'p', "port", "4001", "rqlited host port"},
     {'P', "prefix", "/", "rqlited HTTP URL prefix; ends with a slash"},
-    {'i', "insecure", "false", "do not verify rqlited HTTPS certificate", false},
+    {'i', "insecure", "false", "do not verify rqlited HTTPS certificate", &Options::insecure},
     {'c', "ca-cert", "", "path to trusted X.509 root CA certificate"},
     {'d', "client-cert", "", "path to client X.509 certificate for mTLS"},
     {'k', "client-key", "", "path to client X.509 key for mTLS"},
     {'u', "user", "",
      "set basic auth credentials in form username:password. Other users of this machine can read "
      "it; the environment variable RQLITE_USER is safer"},
-    {'v', "version", "", "display CLI version", false},
+    {'v', "version", "", "display CLI version", &Options::wants_version},
     {'t', "http-timeout", "30s", "request timeout, such as 90 or 1m30s; 0 for no limit"},
     {0, "command", "",
      "run a statement or a dot-command and exit, printing only results. Can be repeated"},
     {'e', "exit-on-error", "false",
      "exit with status 1 if any statement or command failed, instead of 0. Errors do not end the "
      "session",
-     false},
-    {0, "bail", "false", "stop a script at its first error, and exit with status 1", false},
+     &Options::exit_on_error},
+    {0, "bail", "false", "stop a script at its first error, and exit with status 1",
+     &Options::bail},
 }};
 
-const Option* find_letter(char letter) {
-  for (const Option& each : kOptions) {
-    if (each.letter != 0 && each.letter == letter) return &each;
+Status parse_switch(const std::string& value, bool& to) {
+  if (value != "true" && value != "false") {
+    return invalid("`" + value + "' couldn't converted to a bool");
   }
-  return nullptr;
-}
-
-const Option* find_name(std::string_view name) {
-  for (const Option& each : kOptions) {
-    if (each.name == name) return &each;
-  }
-  return nullptr;
-}
-
-Status parse_switch(const std::optional<std::string>& value, bool& to) {
-  if (!value || *value == "true") {
-    to = true;
-  } else if (*value == "false") {
-    to = false;
-  } else {
-    return invalid("`" + *value + "' couldn't converted to a bool");
-  }
+  to = value == "true";
   return {};
 }
 
@@ -134,8 +119,8 @@ class Parser {
   Status parse_long(const std::string& argument) {
     const std::size_t equals = argument.find('=');
     const std::string name = argument.substr(2, equals - 2);
-    const Option* option = find_name(name);
-    if (option == nullptr) return invalid("undefined option --" + name);
+    const auto option = std::ranges::find(kOptions, name, &Option::name);
+    if (option == kOptions.end()) return invalid("undefined option --" + name);
     std::optional<std::string> value;
     if (equals != std::string::npos) value = argument.substr(equals + 1);
     return set(*option, std::move(value));
@@ -143,16 +128,18 @@ class Parser {
 
   Status parse_letters(const std::string& argument) {
     for (std::size_t at = 1; at < argument.size(); at++) {
-      const Option* option = find_letter(argument[at]);
-      if (option == nullptr) return invalid(fmt::format("undefined option -{}", argument[at]));
+      const auto option = std::ranges::find(kOptions, argument[at], &Option::letter);
+      if (option == kOptions.end()) {
+        return invalid(fmt::format("undefined option -{}", argument[at]));
+      }
       const bool has_equals = at + 1 < argument.size() && argument[at + 1] == '=';
       std::optional<std::string> value;
       if (has_equals) {
         value = argument.substr(at + 2);
-      } else if (option->takes_value && at + 1 < argument.size()) {
+      } else if (option->flag == nullptr && at + 1 < argument.size()) {
         value = argument.substr(at + 1);
       }
-      const bool is_last = option->takes_value || has_equals;
+      const bool is_last = option->flag == nullptr || has_equals;
       RETURN_IF_ERROR(set(*option, std::move(value)));
       if (is_last) break;
     }
@@ -161,29 +148,14 @@ class Parser {
 
   // `value` is the attached one. Otherwise it is the next argument, unless that is an option.
   Status set(const Option& option, std::optional<std::string> value) {
-    if (!option.takes_value) {
+    if (option.flag != nullptr) {
       if (!value && next_ + 1 < arguments_.size() && arguments_[next_ + 1] == "true") next_++;
-      return set_switch(option.letter, value);
+      return parse_switch(value.value_or("true"), options_.*option.flag);
     }
     if (!value && next_ + 1 < arguments_.size() && !arguments_[next_ + 1].starts_with('-')) {
       value = arguments_[++next_];
     }
     return set_value(option, value.value_or(""));
-  }
-
-  Status set_switch(char letter, const std::optional<std::string>& value) {
-    switch (letter) {
-      case 'h':
-        return parse_switch(value, options_.wants_help);
-      case 'v':
-        return parse_switch(value, options_.wants_version);
-      case 'e':
-        return parse_switch(value, options_.exit_on_error);
-      case 'i':
-        return parse_switch(value, options_.insecure);
-      default:
-        return parse_switch(value, options_.bail);
-    }
   }
 
   Status set_value(const Option& option, const std::string& value) {
@@ -246,13 +218,9 @@ std::string scheme_of(std::string_view url) {
   const std::size_t colon = url.find(':');
   if (colon == std::string_view::npos) return {};
   const std::string scheme = to_lower(url.substr(0, colon));
-  const auto is_letter = [](char c) { return c >= 'a' && c <= 'z'; };
-  for (std::size_t i = 0; i < scheme.size(); i++) {
-    const char c = scheme[i];
-    const bool is_later = is_digit(c) || c == '+' || c == '-' || c == '.';
-    if (!is_letter(c) && (i == 0 || !is_later)) return {};
-  }
-  return scheme;
+  if (scheme.empty() || scheme.front() < 'a' || scheme.front() > 'z') return {};
+  constexpr std::string_view kAllowed = "abcdefghijklmnopqrstuvwxyz0123456789+-.";
+  return scheme.find_first_not_of(kAllowed) == std::string::npos ? scheme : "";
 }
 
 }  // namespace
