@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <span>
 
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
@@ -33,37 +32,16 @@ constexpr std::array<std::string_view, 92> kKeywords{
     "VACUUM",  "VALUES",    "VIEW",          "WHEN",         "WHERE",
     "WITH",    "WITHOUT"};
 
-// The arguments of commands that are one of a few words.
-struct Choices {
-  std::string_view command;
-  std::span<const std::string_view> words;
-};
-constexpr std::array<std::string_view, 2> kSwitch{"off", "on"};
-constexpr std::array<std::string_view, 4> kLevels{"linearizable", "none", "strong", "weak"};
-constexpr std::array<Choices, 7> kChoices{{{".blobarray", kSwitch},
-                                           {".changes", kSwitch},
-                                           {".consistency", kLevels},
-                                           {".forcewrites", kSwitch},
-                                           {".headers", kSwitch},
-                                           {".pager", kSwitch},
-                                           {".timer", kSwitch}}};
-constexpr std::array<std::string_view, 9> kWithFile{
-    ".backup", ".boot", ".dump", ".import", ".once", ".output", ".read", ".restore", ".sysdump"};
-constexpr std::array<std::string_view, 4> kWithTable{".describe", ".indexes", ".schema", "\\d"};
-
 bool starts_ignoring_case(std::string_view text, std::string_view start) {
-  return text.size() >= start.size() && equal_ignoring_case(text.substr(0, start.size()), start);
+  return equal_ignoring_case(text.substr(0, start.size()), start);
 }
 
 // Whether only the name of a table can follow.
 bool expects_table(std::string_view before) {
-  constexpr std::array<std::string_view, 5> kBeforeTables{"FROM", "INTO", "JOIN", "TABLE",
-                                                          "UPDATE"};
   const std::string_view text = trimmed(before);
   const std::string_view word = text.substr(text.find_last_of(" \t\n(") + 1);
   return text.size() < before.size() &&
-         std::ranges::any_of(
-             kBeforeTables, [&](std::string_view each) { return equal_ignoring_case(word, each); });
+         is_one_of(word, {"FROM", "INTO", "JOIN", "TABLE", "UPDATE"});
 }
 
 // A name as SQL needs it, with quotes only if it has other characters than a word.
@@ -87,13 +65,14 @@ terminal::Completions Completer::complete(std::string_view line) const {
   } else if (command != nullptr && !command->syntax.ends_with(" SQL")) {
     found.begin = line.rfind(' ') + 1;
     const std::string word(line.substr(found.begin));
-    if (std::ranges::find(kWithFile, command->name) != kWithFile.end()) {
+    if (is_one_of(command->name, {".backup", ".boot", ".dump", ".import", ".once", ".output",
+                                  ".read", ".restore", ".sysdump"})) {
       found.words = file_names(word);
       // The second argument is a table.
       const bool may_be_table = line.substr(blank + 1).find(' ') != std::string_view::npos;
       if (may_be_table && found.words.empty()) found.words = table_names(word);
     }
-    if (std::ranges::find(kWithTable, command->name) != kWithTable.end()) {
+    if (is_one_of(command->name, {".describe", ".indexes", ".schema", "\\d"})) {
       found.words = table_names(word);
     }
     const auto add_matching = [&](const auto& choices) {
@@ -109,8 +88,12 @@ terminal::Completions Completer::complete(std::string_view line) const {
       if (before == "resend") add_matching(std::array{"all"});
       if (before.starts_with("resend")) add_matching(std::array{"--force"});
     }
-    for (const Choices& each : kChoices) {
-      if (each.command == command->name) add_matching(each.words);
+    if (command->name == ".consistency") {
+      add_matching(std::array{"linearizable", "none", "strong", "weak"});
+    }
+    if (is_one_of(command->name,
+                  {".blobarray", ".changes", ".forcewrites", ".headers", ".pager", ".timer"})) {
+      add_matching(std::array{"off", "on"});
     }
   } else {
     found.begin = line.size();
