@@ -7,9 +7,15 @@
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
+#include "tools/shell/session.h"
 
 namespace rqlite::shell {
 namespace {
+
+template <bool Settings::* kSetting>
+Status show_or_set_switch(Session& session, const std::string& argument) {
+  return show_or_set(session, argument, session.settings().*kSetting);
+}
 
 constexpr std::array kCommands{
     Command{".at", ".at [now|[before] WRITE|[before] TIME]",
@@ -18,13 +24,13 @@ constexpr std::array kCommands{
     Command{".backup", ".backup FILE", "Write the database to a SQLite file", back_up,
             /*is_relied_on=*/true},
     Command{".bail", ".bail [on|off]", "Show or set whether a script stops at its first error",
-            show_or_set_bail, /*is_relied_on=*/true},
+            show_or_set_switch<&Settings::bail>, /*is_relied_on=*/true},
     Command{".blobarray", ".blobarray [on|off]", "Show or set output of BLOBs as byte arrays",
-            show_or_set_blobarray},
+            show_or_set_switch<&Settings::blobarray>},
     Command{".boot", ".boot FILE", "Boot a new node from a SQLite file", boot_from,
             /*is_relied_on=*/true},
     Command{".changes", ".changes [on|off]", "Show or set output of the last insert ID",
-            show_or_set_changes},
+            show_or_set_switch<&Settings::changes>},
     Command{".consistency", ".consistency [none|weak|linearizable|strong]",
             "Show or set the read consistency of .tables, .indexes and .schema",
             show_or_set_consistency},
@@ -41,7 +47,7 @@ constexpr std::array kCommands{
     Command{".extensions", ".extensions", "List the loaded SQLite extensions", show_extensions},
     Command{".forcewrites", ".forcewrites [on|off]",
             "Show or set whether the shell sends every statement as a write",
-            show_or_set_forcewrites},
+            show_or_set_switch<&Settings::forcewrites>},
     Command{".headers", ".headers [on|off]", "Show or set output of column names",
             show_or_set_headers},
     Command{".help", ".help [COMMAND|TOPIC|all]", "List the commands, or explain some", show_help},
@@ -98,7 +104,7 @@ constexpr std::array kCommands{
     Command{".tables", ".tables [PATTERN]", "List the tables. In a pattern, % matches any string",
             show_tables},
     Command{".timer", ".timer [on|off]", "Show or set output of the time that statements take",
-            show_or_set_timer},
+            show_or_set_switch<&Settings::timer>},
     Command{
         ".undo", ".undo WRITE[-WRITE]|last [OPTIONS]",
         "Preview the undo of a write, or run it with --confirm. Other options: --skip N, "
@@ -121,7 +127,7 @@ constexpr std::array kCommands{
     Command{"\\i", "", "", read_statements, /*is_relied_on=*/true},
     Command{"\\o", "", "", set_output, /*is_relied_on=*/true},
     Command{"\\q", "", "", nullptr},
-    Command{"\\timing", "", "", show_or_set_timer},
+    Command{"\\timing", "", "", show_or_set_switch<&Settings::timer>},
     Command{"\\x", "", "", toggle_lines},
 };
 

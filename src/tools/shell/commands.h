@@ -48,17 +48,13 @@ bool resembles_dry_run(std::string_view line);
 Status unknown_command(std::string_view line);
 
 // In settings_commands.cc.
-Status show_or_set_bail(Session& session, const std::string& argument);
-Status show_or_set_blobarray(Session& session, const std::string& argument);
-Status show_or_set_changes(Session& session, const std::string& argument);
+Status show_or_set(Session& session, const std::string& argument, bool& value);
 Status show_or_set_consistency(Session& session, const std::string& argument);
-Status show_or_set_forcewrites(Session& session, const std::string& argument);
 Status show_or_set_headers(Session& session, const std::string& argument);
 Status show_or_set_mode(Session& session, const std::string& argument);
 Status show_or_set_null(Session& session, const std::string& argument);
 Status show_or_set_pager(Session& session, const std::string& argument);
 Status show_or_set_separator(Session& session, const std::string& argument);
-Status show_or_set_timer(Session& session, const std::string& argument);
 Status set_output(Session& session, const std::string& argument);
 Status set_output_once(Session& session, const std::string& argument);
 Status toggle_lines(Session& session, const std::string& argument);

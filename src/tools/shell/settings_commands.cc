@@ -15,6 +15,8 @@ std::string_view on_or_off(bool value) { return value ? "on" : "off"; }
 
 std::string in_quotes(const std::string& text) { return "\"" + text + "\""; }
 
+}  // namespace
+
 Status show_or_set(Session& session, const std::string& argument, bool& value) {
   if (argument.empty()) {
     session.console().write_line(on_or_off(value));
@@ -26,30 +28,8 @@ Status show_or_set(Session& session, const std::string& argument, bool& value) {
   return {};
 }
 
-}  // namespace
-
-Status show_or_set_blobarray(Session& session, const std::string& argument) {
-  return show_or_set(session, argument, session.settings().blobarray);
-}
-
-Status show_or_set_bail(Session& session, const std::string& argument) {
-  return show_or_set(session, argument, session.settings().bail);
-}
-
-Status show_or_set_changes(Session& session, const std::string& argument) {
-  return show_or_set(session, argument, session.settings().changes);
-}
-
 Status show_or_set_headers(Session& session, const std::string& argument) {
   return show_or_set(session, argument, session.settings().style.has_header);
-}
-
-Status show_or_set_forcewrites(Session& session, const std::string& argument) {
-  return show_or_set(session, argument, session.settings().forcewrites);
-}
-
-Status show_or_set_timer(Session& session, const std::string& argument) {
-  return show_or_set(session, argument, session.settings().timer);
 }
 
 Status show_or_set_consistency(Session& session, const std::string& argument) {
