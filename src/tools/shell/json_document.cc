@@ -1,7 +1,6 @@
 #include "tools/shell/json_document.h"
 
 #include <algorithm>
-#include <cstddef>
 
 #include "common/base/text.h"
 
@@ -21,19 +20,6 @@ std::string inline_text(JsonView value) {
     text += std::exchange(separator, " ") + name + ":" + inline_text(each);
   }
   return text + "]";
-}
-
-void append_lines(const NamedValues& members, std::size_t indentation, std::string& to) {
-  for (const auto& [name, value] : members) {
-    if (!value.has_value()) continue;
-    to += std::string(indentation, ' ') + name + ":";
-    if (value.is_object()) {
-      to += '\n';
-      append_lines(sorted_members(value), indentation + 2, to);
-    } else {
-      to += " " + inline_text(value) + "\n";
-    }
-  }
 }
 
 }  // namespace
@@ -58,9 +44,17 @@ NamedValues sorted_members(JsonView object) {
   return members;
 }
 
-std::string key_value_text(const NamedValues& members) {
+std::string key_value_text(const NamedValues& members, std::size_t indentation) {
   std::string text;
-  append_lines(members, 0, text);
+  for (const auto& [name, value] : members) {
+    if (!value.has_value()) continue;
+    text += std::string(indentation, ' ') + name + ":";
+    if (value.is_object()) {
+      text += "\n" + key_value_text(sorted_members(value), indentation + 2);
+    } else {
+      text += " " + inline_text(value) + "\n";
+    }
+  }
   return text;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -37,6 +38,6 @@ NamedValues sorted_members(JsonView object);
 
 // Members as lines for people: "name: value", nested objects with two more spaces of indentation,
 // arrays on one line: "[a b]", and objects in them as "map[name:value]". Nulls are left out.
-std::string key_value_text(const NamedValues& members);
+std::string key_value_text(const NamedValues& members, std::size_t indentation = 0);
 
 }  // namespace rqlite::shell

@@ -243,16 +243,14 @@ Result<curl::Response> Session::request_any(curl::Request request, NodeClient::L
   return response;
 }
 
-Result<curl::Response> Session::request(curl::Request request, NodeClient::Limit limit) {
-  Result<curl::Response> response = request_any(std::move(request), limit);
+Result<curl::Response> Session::request(curl::Request request) {
+  Result<curl::Response> response = request_any(std::move(request));
   if (response.ok() && response->status / 100 != 2) {
     response->body = trimmed(response->body);
     return refusal(*response);
   }
   return response;
 }
-
-void Session::end() { script_.end(); }
 
 Result<output::SqlResponse> Session::ask(curl::Request request, const std::string& failure) {
   Result<curl::Response> response =

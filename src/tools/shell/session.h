@@ -36,9 +36,6 @@ class Session final : private ScriptRunner::Listener {
   // In place of these, for text that ScriptReader finds ambiguous. Stops a script.
   bool refuse_ambiguous(const Place& place);
 
-  // To be called after the last line.
-  void end();
-
   // Ends the command that is running. One that handles interrupts is first asked to end by itself.
   void interrupt();
 
@@ -75,8 +72,7 @@ class Session final : private ScriptRunner::Listener {
   void say(std::string_view text);
 
   // Sends a request whose URL is a path such as "nodes". Returns the response if its status is 2xx.
-  Result<curl::Response> request(curl::Request request,
-                                 NodeClient::Limit limit = NodeClient::Limit::kTimeout);
+  Result<curl::Response> request(curl::Request request);
   // The same, but returns the response whatever its status, except 401.
   Result<curl::Response> request_any(curl::Request request,
                                      NodeClient::Limit limit = NodeClient::Limit::kTimeout);

@@ -46,6 +46,11 @@ std::string environment_variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+bool file_exists(const std::string& path) {
+  const Result<bool> exists = posix_file_system().exists(path);
+  return exists.ok() && *exists;
+}
+
 // Returns the next command or statements; nullopt at the end.
 class Input {
  public:
@@ -321,8 +326,7 @@ class Shell {
 
   // What people want at the start of each session, such as `.mode box`.
   void run_settings_file(const std::string& path) {
-    const Result<bool> exists = posix_file_system().exists(path);
-    if (exists.ok() && *exists) session_.run(".read " + path, {.is_typed = true});
+    if (file_exists(path)) session_.run(".read " + path, {.is_typed = true});
   }
 
   // For completions. Without an answer within a moment, there are none.
@@ -366,7 +370,7 @@ class Shell {
   }
 
   int finish(bool is_connected) {
-    session_.end();
+    session_.script().end();
     const bool has_abandoned = save_abandoned_tables();
     out_.flush();
     // A reader that has seen enough, such as `head`, is no error.
@@ -395,10 +399,7 @@ int run_shell(const std::vector<std::string>& arguments) {
   signal(SIGPIPE, SIG_IGN);  // a write that fails says so
   // Terminals speak UTF-8, whatever the environment says about languages.
   (void)std::setlocale(LC_CTYPE, "C.UTF-8");
-  Result<Options> options = parse_options(arguments, [](const std::string& path) {
-    const Result<bool> exists = posix_file_system().exists(path);
-    return exists.ok() && *exists;
-  });
+  Result<Options> options = parse_options(arguments, file_exists);
   if (!options.ok()) {
     fmt::print(stderr, "ERR! {}\n", options.error().text());
     const bool tells_failure = std::ranges::any_of(arguments, [](const std::string& each) {

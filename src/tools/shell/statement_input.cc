@@ -45,20 +45,19 @@ std::string ScriptReader::peek(std::size_t bytes) {
 }
 
 Status ScriptReader::read_pieces() {
-  const std::size_t first = ready_.size();
   bool is_in_doubt = false;
   do {
     const Result<End> end = read_piece();
     if (!end.ok()) {
-      ready_.resize(first);
+      ready_.clear();
       return end.error();
     }
     if (is_in_doubt && *end == End::kSemicolon) {
       // Everything up to that `;` is one wrong statement, of which no part must run.
-      for (std::size_t i = first + 1; i < ready_.size(); i++) {
-        ready_[first].text.append("\n").append(ready_[i].text);
+      for (std::size_t i = 1; i < ready_.size(); i++) {
+        ready_.front().text.append("\n").append(ready_[i].text);
       }
-      ready_.resize(first + 1);
+      ready_.resize(1);
     }
     is_in_doubt = *end == End::kDoubtful || (is_in_doubt && *end == End::kNoStatement);
   } while (is_in_doubt);

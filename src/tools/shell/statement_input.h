@@ -60,7 +60,7 @@ class ScriptReader {
     kLine,
     kDoubtful,  // after a syntax error, before a line that can begin a statement
   };
-  // Adds at least one piece to `ready_`, unless the script has ended.
+  // Adds at least one piece to `ready_`, which must be empty, unless the script has ended.
   Status read_pieces();
   // Adds a piece to `ready_`, unless the script has ended; then the result is kLine.
   Result<End> read_piece();
