@@ -82,6 +82,14 @@ net::Response not_open_yet(const RequestOptions& options);
 // node can be tried.
 using OnRejected = std::function<void(const Status&)>;
 
+// Who gets the results of statements, and in which form.
+struct Recipient {
+  RequestOptions options;
+  std::shared_ptr<net::Reply> reply;
+  const std::string& served_by;  // must outlive the request
+  OnRejected on_rejected;        // may be null
+};
+
 // The response if no leader is known. Counts it.
 net::Response leader_not_found(Counters& counters);
 

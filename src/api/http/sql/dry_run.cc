@@ -107,7 +107,7 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
                       .level = call->level,
                       .qualify_columns = qualifies,
                       .timeout = call->timeout},
-                     options, served_by, reply, on_rejected);
+                     {options, reply, served_by, on_rejected});
   };
   // A reading connection could not restore the session of a script.
   if (parameters.has("script")) return run(false);

@@ -63,31 +63,25 @@ class ResultsReply final : public net::ResponseMaker {
 
 class WriteReply final : public replica::WriteCallback {
  public:
-  WriteReply(RequestOptions options, std::shared_ptr<net::Reply> reply,
-             const std::string& served_by, OnRejected on_rejected)
-      : options_(options),
-        reply_(std::move(reply)),
-        served_by_(served_by),
-        on_rejected_(std::move(on_rejected)) {}
+  explicit WriteReply(Recipient to) : to_(std::move(to)) {}
 
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    const std::chrono::duration<double> took = std::chrono::steady_clock::now() - options_.started;
-    options_.counters->write_seconds.add(took.count());
+    const std::chrono::duration<double> took =
+        std::chrono::steady_clock::now() - to_.options.started;
+    to_.options.counters->write_seconds.add(took.count());
     const bool is_large = results.front().is_large();
-    send_made(reply_, is_large,
-              std::make_unique<ResultsReply>(options_, served_by_, index,
-                                             std::move(results.front()), std::move(on_rejected_)));
+    send_made(
+        to_.reply, is_large,
+        std::make_unique<ResultsReply>(to_.options, to_.served_by, index,
+                                       std::move(results.front()), std::move(to_.on_rejected)));
   }
   void failed(const Status& why) override {
-    if (on_rejected_) return on_rejected_(why);
-    reply_->send(refused_write(options_, why));
+    if (to_.on_rejected) return to_.on_rejected(why);
+    to_.reply->send(refused_write(to_.options, why));
   }
 
  private:
-  const RequestOptions options_;
-  const std::shared_ptr<net::Reply> reply_;
-  const std::string& served_by_;
-  OnRejected on_rejected_;
+  Recipient to_;
 };
 
 void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
@@ -124,7 +118,8 @@ std::unique_ptr<replica::WriteCallback> make_write_reply(RequestOptions options,
                                                          std::shared_ptr<net::Reply> reply,
                                                          const std::string& served_by,
                                                          OnRejected on_rejected) {
-  return std::make_unique<WriteReply>(options, std::move(reply), served_by, std::move(on_rejected));
+  return std::make_unique<WriteReply>(
+      Recipient{options, std::move(reply), served_by, std::move(on_rejected)});
 }
 
 Operation execute_operation() {

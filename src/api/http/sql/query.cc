@@ -33,20 +33,14 @@ namespace {
 
 class QueryReply final : public execution::QuerySink {
  public:
-  QueryReply(RequestOptions options, std::shared_ptr<net::Reply> reply,
-             const std::string& served_by, OnRejected on_rejected)
-      : options_(options),
-        reply_(std::move(reply)),
-        served_by_(served_by),
-        on_rejected_(std::move(on_rejected)),
-        json_(options.format) {}
+  explicit QueryReply(Recipient to) : to_(std::move(to)), json_(to_.options.format) {}
 
   void report_no_changes() { reports_changes_ = true; }
   // The read's time would say nothing about the latency of the database.
   void leave_out_of_metrics() { is_measured_ = false; }
 
   void begin(bool may_block) override {
-    json_ = results::ResultsJson(options_.format);
+    json_ = results::ResultsJson(to_.options.format);
     may_block_ = may_block;
   }
   void columns(std::vector<std::string> names, std::vector<std::string> types) override {
@@ -61,39 +55,39 @@ class QueryReply final : public execution::QuerySink {
     send_if_huge();
   }
   void failed(std::string error, sqlite::ErrorCodes codes) override {
-    const bool stopped = reply_->stop_switch().is_on();
+    const bool stopped = to_.reply->stop_switch().is_on();
     json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
     send_if_huge();
   }
   void set_session(const std::string& session) override { session_ = session; }
   void leave() override {
-    reply_->stop_switch().connect();
-    gone_ = net::watch_client(*reply_);
+    to_.reply->stop_switch().connect();
+    gone_ = net::watch_client(*to_.reply);
   }
   bool is_wanted() override {
-    return !is_cut_ && !gone_.stop_requested() && !reply_->stop_switch().is_on();
+    return !is_cut_ && !gone_.stop_requested() && !to_.reply->stop_switch().is_on();
   }
   bool post(UniqueFunction<void()> work) override {
-    reply_->post(std::move(work));
+    to_.reply->post(std::move(work));
     return true;
   }
 
   void finished(const Status& status, raft::Index index) override {
     if (status.ok() && is_measured_) {
       const std::chrono::duration<double> took =
-          std::chrono::steady_clock::now() - options_.started;
-      options_.counters->read_seconds.add(took.count());
+          std::chrono::steady_clock::now() - to_.options.started;
+      to_.options.counters->read_seconds.add(took.count());
     }
     if (stream_) return finish_stream(status, index);
-    if (!status.ok() && on_rejected_) return on_rejected_(status);
-    if (!status.ok()) return reply_->send(refused(options_, status));
-    reply_->send(results_response(std::move(json_).finish(envelope(index)), served_by_));
+    if (!status.ok() && to_.on_rejected) return to_.on_rejected(status);
+    if (!status.ok()) return to_.reply->send(refused(to_.options, status));
+    to_.reply->send(results_response(std::move(json_).finish(envelope(index)), to_.served_by));
   }
 
  private:
   [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
-    results::ResultsJson::Envelope envelope = options_.envelope();
-    if (options_.raft_index) envelope.raft_index = index.value();
+    results::ResultsJson::Envelope envelope = to_.options.envelope();
+    if (to_.options.raft_index) envelope.raft_index = index.value();
     envelope.session = session_;
     if (reports_changes_) envelope.changes.emplace();
     return envelope;
@@ -104,10 +98,10 @@ class QueryReply final : public execution::QuerySink {
     results::ResultsJson::Text text = json_.take();
     if (stream_) return stream_->write(text.json);
     if (!text.impossible.empty()) {
-      reply_->send(results_response(std::move(text), served_by_));
+      to_.reply->send(results_response(std::move(text), to_.served_by));
       return false;
     }
-    stream_ = reply_->begin(results_response({}, served_by_));
+    stream_ = to_.reply->begin(results_response({}, to_.served_by));
     return stream_->write(text.json);
   }
 
@@ -131,10 +125,7 @@ class QueryReply final : public execution::QuerySink {
   // Larger results are sent while they are read.
   static constexpr std::size_t kPieceBytes = net::Outflow::kPieceBytes;
 
-  const RequestOptions options_;
-  const std::shared_ptr<net::Reply> reply_;
-  const std::string& served_by_;
-  const OnRejected on_rejected_;
+  const Recipient to_;
   results::ResultsJson json_;
   std::string session_;
   bool may_block_ = false;
@@ -179,35 +170,26 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
   std::optional<execution::Query> query =
       accept_query(node, request, options, *reply, attempt.is_current);
   if (!query) return;
-  node.database().query(*std::move(query), std::make_unique<QueryReply>(
-                                               options, std::move(reply), node.served_by(request),
-                                               std::move(attempt.on_rejected)));
+  Recipient to{options, std::move(reply), node.served_by(request), std::move(attempt.on_rejected)};
+  node.database().query(*std::move(query), std::make_unique<QueryReply>(std::move(to)));
 }
 
 // The client of a request that may read or write.
 class UnifiedClient final : public requests::Client {
  public:
-  UnifiedClient(RequestOptions options, std::shared_ptr<net::Reply> reply,
-                const std::string& served_by, OnRejected on_rejected)
-      : options_(options),
-        reply_(std::move(reply)),
-        served_by_(served_by),
-        on_rejected_(std::move(on_rejected)) {}
+  explicit UnifiedClient(Recipient to) : to_(std::move(to)) {}
 
   std::unique_ptr<execution::QuerySink> reads() override {
-    return std::make_unique<QueryReply>(options_, reply_, served_by_, on_rejected_);
+    return std::make_unique<QueryReply>(to_);
   }
   std::unique_ptr<replica::WriteCallback> writes() override {
-    return make_write_reply(options_, reply_, served_by_, on_rejected_);
+    return make_write_reply(to_.options, to_.reply, to_.served_by, to_.on_rejected);
   }
-  std::stop_token watch() override { return net::watch_client(*reply_); }
-  void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
+  std::stop_token watch() override { return net::watch_client(*to_.reply); }
+  void post(UniqueFunction<void()> work) override { to_.reply->post(std::move(work)); }
 
  private:
-  const RequestOptions options_;
-  const std::shared_ptr<net::Reply> reply_;
-  const std::string& served_by_;
-  const OnRejected on_rejected_;
+  const Recipient to_;
 };
 
 // How /db/request and /db/script read a request. Adds to `flags`.
@@ -244,8 +226,8 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   }
   execution::Query query = query_of(request.parameters, node.member(), attempt.is_current);
   query.request = *std::move(encoded);
-  auto client = std::make_shared<UnifiedClient>(options, std::move(reply), node.served_by(request),
-                                                std::move(attempt.on_rejected));
+  auto client = std::make_shared<UnifiedClient>(Recipient{
+      options, std::move(reply), node.served_by(request), std::move(attempt.on_rejected)});
   requests::run_here(node.database(), std::move(query), attempt.origin, std::move(client),
                      std::move(attempt.on_write));
 }
@@ -263,11 +245,8 @@ std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) 
 
 }  // namespace
 
-void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
-                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
-                      OnRejected on_rejected) {
-  auto sink =
-      std::make_unique<QueryReply>(options, std::move(reply), served_by, std::move(on_rejected));
+void answer_dry_query(LocalNode& node, execution::Query query, Recipient to) {
+  auto sink = std::make_unique<QueryReply>(std::move(to));
   sink->report_no_changes();
   node.database().query(std::move(query), std::move(sink));
 }
@@ -280,7 +259,7 @@ QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
   return [&node, &served_by = node.served_by(request), options, reply,
           query = *std::move(query)](sqlite::Connection& connection) {
     Status failure;
-    QueryReply sink(options, reply, served_by, [&failure](const Status& why) { failure = why; });
+    QueryReply sink({options, reply, served_by, [&failure](const Status& why) { failure = why; }});
     sink.leave_out_of_metrics();
     reply->stop_switch().connect();
     sqlite::StatementCache cache;

@@ -27,9 +27,7 @@ Operation unified_operation();
 void analyze_sql(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // Answers a dry run that only reads as its real run would, and with no changes.
-void answer_dry_query(LocalNode& node, execution::Query query, const RequestOptions& options,
-                      const std::string& served_by, std::shared_ptr<net::Reply> reply,
-                      OnRejected on_rejected);
+void answer_dry_query(LocalNode& node, execution::Query query, Recipient to);
 
 // Runs a request for /db/query on a copy of the database, and blocks until the client has the
 // results. If it returns an error, it has sent nothing.
