@@ -153,8 +153,6 @@ TlsIdentity::TlsIdentity(Options options, MakeContext make, FileSystem& files, c
       make_context_(std::move(make)),
       files_(files, clock, paths_of(options_)) {}
 
-TlsIdentity::~TlsIdentity() = default;
-
 Result<std::unique_ptr<TlsIdentity>> TlsIdentity::open(Options options, MakeContext make,
                                                        FileSystem& files, const Clock& clock) {
   std::unique_ptr<TlsIdentity> made(

@@ -69,7 +69,6 @@ class TlsIdentity {
   // Reads the files. The arguments must outlive the identity.
   static Result<std::unique_ptr<TlsIdentity>> open(Options options, MakeContext make,
                                                    FileSystem& files, const Clock& clock);
-  ~TlsIdentity();
   TlsIdentity(const TlsIdentity&) = delete;
   TlsIdentity& operator=(const TlsIdentity&) = delete;
 

@@ -16,8 +16,11 @@ namespace {
 // size.
 constexpr const char* kCiphers = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AESCCM:!AESCCM8:!aNULL";
 
-}  // namespace
+// The protocols for ALPN, each after its length.
+constexpr std::string_view kTlsProtocols = "\x08http/1.1";
 
+// Configures what all our sessions have in common, on either side: TLS 1.2 or 1.3, ciphers with
+// forward secrecy, and the modes that TlsSession needs.
 void set_tls_protocol(SSL_CTX& context) {
   CHECK(SSL_CTX_set_min_proto_version(&context, TLS1_2_VERSION) == 1);
   CHECK(SSL_CTX_set_cipher_list(&context, kCiphers) == 1);
@@ -34,8 +37,6 @@ void set_tls_protocol(SSL_CTX& context) {
 }
 
 using namespace std::chrono_literals;
-
-namespace {
 
 // At most one log line about failed handshakes in this time, because any client can cause them.
 constexpr auto kFailureLogEvery = 1s;
@@ -66,43 +67,64 @@ int check_client(int is_good, X509_STORE_CTX* chain) {
   return 0;
 }
 
-}  // namespace
-
-TlsContext::TlsContext(Options options, const Clock& clock)
-    : options_(std::move(options)), clock_(clock) {}
-
-TlsContext::~TlsContext() = default;
-
-Result<std::unique_ptr<TlsContext>> TlsContext::open(Options options, FileSystem& files,
-                                                     const Clock& clock) {
-  CHECK(options.common_name.empty() || options.verify_client);
-  std::unique_ptr<TlsContext> made(new TlsContext(std::move(options), clock));
-  const Options& wanted = made->options_;
-  Result<std::unique_ptr<TlsIdentity>> identity = TlsIdentity::open(
-      {wanted.certificate_file, wanted.key_file, wanted.ca_file, wanted.component},
-      [made = made.get()](const TlsAuthorities& trusted) { return made->make(trusted); }, files,
-      clock);
-  if (!identity.ok()) return identity.error();
-  made->identity_ = *std::move(identity);
-  return made;
-}
-
-std::shared_ptr<SSL_CTX> TlsContext::make(const TlsAuthorities& authorities) const {
+// Both create a context that only lacks a certificate.
+std::shared_ptr<SSL_CTX> make_context(const TlsContext::Options& options,
+                                      const TlsAuthorities& authorities) {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   CHECK(context != nullptr);
   set_tls_protocol(*context);
   SSL_CTX_set_alpn_select_cb(context.get(), choose_protocol, nullptr);
-  if (!options_.verify_client) return context;
+  if (!options.verify_client) return context;
 
   // A resumed session would not present its certificate again, no matter how much later.
   SSL_CTX_set_options(context.get(), SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context.get(), 0);
   authorities.set_trust(*context);
   authorities.set_wanted(*context);
-  SSL_CTX_set_app_data(context.get(), const_cast<std::string*>(&options_.common_name));
+  SSL_CTX_set_app_data(context.get(), const_cast<std::string*>(&options.common_name));
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                      check_client);
   return context;
+}
+
+std::shared_ptr<SSL_CTX> make_context(const TlsDialer::Options& options,
+                                      const TlsAuthorities& authorities) {
+  std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+  CHECK(context != nullptr);
+  set_tls_protocol(*context);
+  // This function returns 0 on success.
+  CHECK(SSL_CTX_set_alpn_protos(context.get(),
+                                reinterpret_cast<const unsigned char*>(kTlsProtocols.data()),
+                                static_cast<unsigned>(kTlsProtocols.size())) == 0);
+  authorities.set_trust(*context);
+  SSL_CTX_set_verify(context.get(), options.verify_server ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
+                     nullptr);
+  return context;
+}
+
+// `options` must outlive the identity.
+template <typename Options>
+Result<std::unique_ptr<TlsIdentity>> open_identity(const Options& options, FileSystem& files,
+                                                   const Clock& clock) {
+  return TlsIdentity::open(
+      {options.certificate_file, options.key_file, options.ca_file, options.component},
+      [&options](const TlsAuthorities& trusted) { return make_context(options, trusted); }, files,
+      clock);
+}
+
+}  // namespace
+
+TlsContext::TlsContext(Options options, const Clock& clock)
+    : options_(std::move(options)), clock_(clock) {}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::open(Options options, FileSystem& files,
+                                                     const Clock& clock) {
+  CHECK(options.common_name.empty() || options.verify_client);
+  std::unique_ptr<TlsContext> made(new TlsContext(std::move(options), clock));
+  Result<std::unique_ptr<TlsIdentity>> identity = open_identity(made->options_, files, clock);
+  if (!identity.ok()) return identity.error();
+  made->identity_ = *std::move(identity);
+  return made;
 }
 
 std::unique_ptr<TlsSession> TlsContext::new_session(int socket) {
@@ -145,34 +167,14 @@ TlsContext::Report TlsContext::report() const {
 
 TlsDialer::TlsDialer(Options options) : options_(std::move(options)) {}
 
-TlsDialer::~TlsDialer() = default;
-
 Result<std::unique_ptr<TlsDialer>> TlsDialer::open(Options options, FileSystem& files,
                                                    const Clock& clock) {
   CHECK(options.certificate_file.empty() == options.key_file.empty());
   std::unique_ptr<TlsDialer> made(new TlsDialer(std::move(options)));
-  const Options& wanted = made->options_;
-  Result<std::unique_ptr<TlsIdentity>> identity = TlsIdentity::open(
-      {wanted.certificate_file, wanted.key_file, wanted.ca_file, wanted.component},
-      [made = made.get()](const TlsAuthorities& trusted) { return made->make(trusted); }, files,
-      clock);
+  Result<std::unique_ptr<TlsIdentity>> identity = open_identity(made->options_, files, clock);
   if (!identity.ok()) return identity.error();
   made->identity_ = *std::move(identity);
   return made;
-}
-
-std::shared_ptr<SSL_CTX> TlsDialer::make(const TlsAuthorities& authorities) const {
-  std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
-  CHECK(context != nullptr);
-  set_tls_protocol(*context);
-  // This function returns 0 on success.
-  CHECK(SSL_CTX_set_alpn_protos(context.get(),
-                                reinterpret_cast<const unsigned char*>(kTlsProtocols.data()),
-                                static_cast<unsigned>(kTlsProtocols.size())) == 0);
-  authorities.set_trust(*context);
-  SSL_CTX_set_verify(context.get(), options_.verify_server ? SSL_VERIFY_PEER : SSL_VERIFY_NONE,
-                     nullptr);
-  return context;
 }
 
 std::unique_ptr<TlsSession> TlsDialer::new_session(int socket, const std::string& host) {

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <openssl/types.h>
-
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -16,13 +14,6 @@
 #include "common/net/tls_session.h"
 
 namespace rqlite::net {
-
-// The protocols for ALPN, each after its length.
-inline constexpr std::string_view kTlsProtocols = "\x08http/1.1";
-
-// Configures what all our sessions have in common, on either side: TLS 1.2 or 1.3, ciphers with
-// forward secrecy, and the modes that TlsSession needs.
-void set_tls_protocol(SSL_CTX& context);
 
 // The TLS configuration of a server port: TLS 1.2 or 1.3, and only HTTP/1.1 in ALPN.
 //
@@ -44,7 +35,6 @@ class TlsContext {
   // Reads all files. The arguments must outlive it.
   static Result<std::unique_ptr<TlsContext>> open(Options options, FileSystem& files,
                                                   const Clock& clock);
-  ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
 
@@ -67,9 +57,6 @@ class TlsContext {
 
  private:
   TlsContext(Options options, const Clock& clock);
-
-  // Creates a context that only lacks a certificate.
-  [[nodiscard]] std::shared_ptr<SSL_CTX> make(const TlsAuthorities& authorities) const;
 
   const Options options_;
   const Clock& clock_;
@@ -98,7 +85,6 @@ class TlsDialer {
   // Reads all files. The arguments must outlive it.
   static Result<std::unique_ptr<TlsDialer>> open(Options options, FileSystem& files,
                                                  const Clock& clock);
-  ~TlsDialer();
   TlsDialer(const TlsDialer&) = delete;
   TlsDialer& operator=(const TlsDialer&) = delete;
 
@@ -108,9 +94,6 @@ class TlsDialer {
 
  private:
   explicit TlsDialer(Options options);
-
-  // Creates a context that only lacks a certificate.
-  [[nodiscard]] std::shared_ptr<SSL_CTX> make(const TlsAuthorities& authorities) const;
 
   const Options options_;
   std::unique_ptr<TlsIdentity> identity_;  // constant after open()

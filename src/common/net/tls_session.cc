@@ -232,8 +232,6 @@ TlsSession::TlsSession(SSL_CTX& context, int socket) : session_(SSL_new(&context
   SSL_set_bio(session_.get(), bio, bio);
 }
 
-TlsSession::~TlsSession() = default;
-
 std::unique_ptr<TlsSession> TlsSession::of_server(SSL_CTX& context, int socket) {
   std::unique_ptr<TlsSession> made(new TlsSession(context, socket));
   SSL_set_accept_state(made->session_.get());

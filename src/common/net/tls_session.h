@@ -42,7 +42,6 @@ class TlsSession {
   // among its alternative names.
   static std::unique_ptr<TlsSession> of_client(SSL_CTX& context, int socket,
                                                const std::string& host);
-  ~TlsSession();
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
 
