@@ -1,5 +1,6 @@
 #include "common/net/tls_session.h"
 
+#include <arpa/inet.h>
 #include <openssl/asn1.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -9,7 +10,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <boost/asio/ip/address.hpp>
 #include <cerrno>
 #include <climits>
 #include <cstdint>
@@ -28,15 +28,9 @@ std::string_view bytes_of(const ASN1_STRING* string) {
 }
 
 std::string text_of_address(std::string_view bytes) {
-  if (bytes.size() == 4) {
-    boost::asio::ip::address_v4::bytes_type four;
-    std::ranges::copy(bytes, four.begin());
-    return boost::asio::ip::make_address_v4(four).to_string();
-  }
-  if (bytes.size() != 16) return "?";
-  boost::asio::ip::address_v6::bytes_type sixteen;
-  std::ranges::copy(bytes, sixteen.begin());
-  return boost::asio::ip::make_address_v6(sixteen).to_string();
+  if (bytes.size() != 4 && bytes.size() != 16) return "?";
+  char text[INET6_ADDRSTRLEN];
+  return ::inet_ntop(bytes.size() == 4 ? AF_INET : AF_INET6, bytes.data(), text, sizeof text);
 }
 
 std::string text_of(const std::tm& time) {
