@@ -64,9 +64,8 @@ std::string base_url_for(LocalNode& node, const net::Request& request,
 }
 
 net::Response libsql_failure(std::string_view path, int status, hrana::Error error) {
-  const bool is_first_api = hrana::endpoint_at(path)->form() == hrana::Form::kStatements;
   return hrana::response_of({status, std::move(error)},
-                            is_first_api ? hrana::Form::kStatements : hrana::Form::kPipeline);
+                            hrana::endpoint_at(path)->form().value_or(hrana::Form::kPipeline));
 }
 
 }  // namespace
