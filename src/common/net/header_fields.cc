@@ -34,16 +34,13 @@ bool is_token(std::string_view text) {
   constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
     const char small = to_lower(c);
-    return (small >= 'a' && small <= 'z') || (c >= '0' && c <= '9') ||
+    return (small >= 'a' && small <= 'z') || is_digit(c) ||
            kMarks.find(c) != std::string_view::npos;
   });
 }
 
 bool is_field_value(std::string_view text) {
-  return std::ranges::all_of(text, [](char c) {
-    const auto byte = static_cast<unsigned char>(c);
-    return c == '\t' || (byte >= 0x20 && byte != 0x7f);
-  });
+  return std::ranges::all_of(text, [](char c) { return c == '\t' || !is_ascii_control(c); });
 }
 
 // `first` is the next byte. It starts a line if the current line has no bytes yet.

@@ -5,7 +5,6 @@
 #include <charconv>
 #include <ctime>
 #include <string_view>
-#include <utility>
 
 #include "common/base/text.h"
 #include "common/net/header_fields.h"
@@ -48,7 +47,6 @@ bool has_body_by_nature(std::string_view method) {
 }
 
 Status check(const Call& call) {
-  auto invalid = [](std::string why) { return Status(Code::kInvalid, std::move(why)); };
   if (!is_token(call.method)) return invalid("invalid method \"" + call.method + "\"");
   if (call.target.empty() ||
       std::ranges::any_of(call.target, [](char c) { return c == ' ' || is_ascii_control(c); })) {

@@ -66,31 +66,30 @@ Result<Parameters> Parameters::parse(std::string_view query) {
     if (!value.ok()) return value.error();
     parameters.values_.emplace_back(std::move(*name), std::move(*value));
   }
-  if (const std::optional<std::string> wrong = parameters.check()) {
-    return Status(Code::kInvalid, *wrong);
-  }
+  RETURN_IF_ERROR(parameters.check());
   return parameters;
 }
 
-std::optional<std::string> Parameters::check() const {
-  if (values_.empty()) return std::nullopt;
-  if (has("freshness_strict") && !has("freshness")) return "freshness_strict requires freshness";
+Status Parameters::check() const {
+  if (values_.empty()) return {};
+  if (has("freshness_strict") && !has("freshness"))
+    return invalid("freshness_strict requires freshness");
   for (const std::string_view name :
        {"timeout"sv, "freshness"sv, "db_timeout"sv, "linearizable_timeout"sv, "threshold"sv}) {
     const std::string* value = find(name);
     if (value != nullptr && !parse_duration(*value)) {
-      return std::string(name) + " is not a valid duration";
+      return invalid(std::string(name) + " is not a valid duration");
     }
   }
   for (const std::string_view name : {"retries"sv, "trailing_logs"sv}) {
     const std::string* value = find(name);
     if (value != nullptr && !is_integer(*value)) {
-      return std::string(name) + " is not a valid integer";
+      return invalid(std::string(name) + " is not a valid integer");
     }
   }
   const std::string* q = find("q");
-  if (q != nullptr && q->empty()) return "query parameter not set";
-  return std::nullopt;
+  if (q != nullptr && q->empty()) return invalid("query parameter not set");
+  return {};
 }
 
 std::int64_t Parameters::number(std::string_view name, std::int64_t fallback) const {

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -51,7 +50,7 @@ class Parameters {
     }
     return nullptr;
   }
-  [[nodiscard]] std::optional<std::string> check() const;
+  Status check() const;
 
   std::vector<std::pair<std::string, std::string>> values_;
 };

@@ -37,8 +37,7 @@ bool names_a_version(const beast::flat_buffer& received) {
   const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
   const std::size_t start = line.rfind(" HTTP/");
   if (start == std::string_view::npos || line.size() != start + 9) return false;
-  auto is_digit = [&](std::size_t at) { return line[at] >= '0' && line[at] <= '9'; };
-  return is_digit(start + 6) && line[start + 7] == '.' && is_digit(start + 8);
+  return is_digit(line[start + 6]) && line[start + 7] == '.' && is_digit(line[start + 8]);
 }
 
 // Whether one of the Connection fields names `option`.
