@@ -17,8 +17,7 @@ constexpr std::string_view kStatic = "/console/static/";
 
 std::optional<std::string_view> content_of(std::string_view name) {
   const auto files = embedded_files();
-  const auto found = std::find_if(files.begin(), files.end(),
-                                  [&](const EmbeddedFile& file) { return file.name == name; });
+  const auto found = std::ranges::find(files, name, &EmbeddedFile::name);
   return found == files.end() ? std::nullopt : std::optional(found->content);
 }
 

@@ -96,9 +96,7 @@ Result<Bytes> Upload::content(std::size_t bytes_max) {
 }
 
 Result<std::string> Upload::take_file() {
-  if (!file_) {
-    if (Status status = append({}); !status.ok()) return status;
-  }
+  if (!file_) RETURN_IF_ERROR(append({}));
   file_.reset();
   return path_;
 }
