@@ -397,12 +397,17 @@ Error StatementRunner::run_all(BytesView sql, sqlite::StatementCache::Entry* cac
     // Blanks and comments do nothing, and have an empty result.
     if (!error.ok() || !cached->statement.has_value()) return error;
   }
+  return run_cached(*cached, parameters, result);
+}
+
+Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
+                                  std::span<const Parameter> parameters, StatementResult& result) {
   std::size_t used = 0;
-  Error error = run_one(cached->statement, cached->shape.first, parameters, used, result);
-  cached->statement.clear_bindings();
+  Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
+  cached.statement.clear_bindings();
   // SQLite reports this only while it prepares a statement, so keep it with the statement.
-  cached->writes_virtual_table |= connection_.authorizer().take_virtual_table_written();
-  virtual_table_written_ |= cached->writes_virtual_table;
+  cached.writes_virtual_table |= connection_.authorizer().take_virtual_table_written();
+  virtual_table_written_ |= cached.writes_virtual_table;
   return error;
 }
 

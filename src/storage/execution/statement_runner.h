@@ -110,6 +110,9 @@ class StatementRunner {
   sqlite::Error run_all(BytesView sql, sqlite::StatementCache::Entry* cached,
                         std::span<const command::Parameter> parameters,
                         command::StatementResult& result);
+  sqlite::Error run_cached(sqlite::StatementCache::Entry& cached,
+                           std::span<const command::Parameter> parameters,
+                           command::StatementResult& result);
   sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
                              command::StatementResult& result);
   sqlite::Error run_one(sqlite::Statement& statement, sql::Keyword keyword,
