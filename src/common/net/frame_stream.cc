@@ -364,8 +364,6 @@ void FrameStream::start(OnFrame on_frame, OnClosed on_closed) {
   impl_->start(std::move(on_frame), std::move(on_closed));
 }
 
-bool FrameStream::send(BytesView frame) { return impl_->send(frame, {}); }
-
 bool FrameStream::send(BytesView head, BytesView body) { return impl_->send(head, body); }
 
 void FrameStream::close() { impl_->close({}); }

@@ -83,11 +83,9 @@ class FrameStream {
   // runs.
   void start(OnFrame on_frame, OnClosed on_closed);
 
-  // Writes or queues the frame, without waiting for the peer. Returns false if the frame is too
-  // large, the queue is full, or the stream is closed.
-  bool send(BytesView frame);
-  // Sends `head` and `body` as one frame.
-  bool send(BytesView head, BytesView body);
+  // Writes or queues `head` and `body` as one frame, without waiting for the peer. Returns false if
+  // the frame is too large, the queue is full, or the stream is closed.
+  bool send(BytesView head, BytesView body = {});
 
   // Stops sending and receiving, except for a frame that is just being passed to OnFrame. The peer
   // sees the end of the connection.
