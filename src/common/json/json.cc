@@ -12,7 +12,16 @@
 namespace rqlite {
 namespace {
 
-bool is_hex_digit(char c) { return is_digit(c) || (to_lower(c) >= 'a' && to_lower(c) <= 'f'); }
+// Reads four hexadecimal digits at `from`; false if there are none.
+bool read_hex(const char* from, std::uint32_t& code) {
+  code = 0;
+  for (int i = 0; i < 4; i++) {
+    const char c = to_lower(from[i]);
+    if (!is_digit(c) && (c < 'a' || c > 'f')) return false;
+    code = code << 4 | static_cast<std::uint32_t>(is_digit(c) ? c - '0' : c - 'a' + 10);
+  }
+  return true;
+}
 
 class Checker {
  public:
@@ -186,11 +195,8 @@ class Checker {
 
   // Reads the four digits of a \u escape.
   bool read_code(unsigned& code) {
-    for (int i = 0; i < 4; i++, at_++) {
-      if (!is_hex_digit(here())) return false;
-      const char digit = to_lower(here());
-      code = code << 4 | static_cast<unsigned>(is_digit(digit) ? digit - '0' : digit - 'a' + 10);
-    }
+    if (text_.size() - at_ < 4 || !read_hex(&text_[at_], code)) return false;
+    at_ += 4;
     return true;
   }
 
@@ -247,26 +253,6 @@ std::optional<std::size_t> end_of(std::string_view text, char first) {
 }
 
 constexpr char32_t kReplacement = 0xfffd;
-
-// Reads four hexadecimal digits at `from`; false if there are none.
-bool read_hex(const char* from, std::uint32_t& code) {
-  code = 0;
-  for (int i = 0; i < 4; i++) {
-    const char c = from[i];
-    std::uint32_t digit = 0;
-    if (c >= '0' && c <= '9') {
-      digit = static_cast<std::uint32_t>(c - '0');
-    } else if (c >= 'a' && c <= 'f') {
-      digit = static_cast<std::uint32_t>(c - 'a' + 10);
-    } else if (c >= 'A' && c <= 'F') {
-      digit = static_cast<std::uint32_t>(c - 'A' + 10);
-    } else {
-      return false;
-    }
-    code = code << 4 | digit;
-  }
-  return true;
-}
 
 // Decodes the escape after "\u" at `from`, and moves `from` behind it.
 bool decode_unicode(const char*& from, Bytes& to) {
