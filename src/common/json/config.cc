@@ -31,9 +31,7 @@ Reference braced(std::string_view rest) {
   if (end == std::string_view::npos) return {{}, 1};
   const std::string_view name = rest.substr(1, end - 1);
   if (name.size() == 1 && is_special(name.front())) return {name, end + 1};
-  for (std::size_t i = 0; i < name.size(); i++) {
-    if (!is_part_of_name(name[i])) return {{}, end + 1};
-  }
+  if (!std::ranges::all_of(name, is_part_of_name)) return {{}, end + 1};
   return {name, end + 1};
 }
 
@@ -81,6 +79,12 @@ Status wrong_type(std::string_view name, const char* wanted) {
   return invalid(std::string(name) + " is not " + wanted);
 }
 
+template <typename Value>
+Status read_scalar(const std::optional<dom::element>& member, std::string_view name,
+                   const char* wanted, Value& to) {
+  return !member || member->get(to) == simdjson::SUCCESS ? Status() : wrong_type(name, wanted);
+}
+
 }  // namespace
 
 Result<ConfigObject> ConfigObject::parse(BytesView json) {
@@ -121,26 +125,15 @@ Status ConfigObject::read(std::string_view name, std::string& to) const {
 }
 
 Status ConfigObject::read(std::string_view name, bool& to) const {
-  const std::optional<dom::element> member = find(name);
-  if (!member) return {};
-  if (member->get_bool().get(to) != simdjson::SUCCESS) return wrong_type(name, "true or false");
-  return {};
+  return read_scalar(find(name), name, "true or false", to);
 }
 
 Status ConfigObject::read(std::string_view name, std::int64_t& to) const {
-  const std::optional<dom::element> member = find(name);
-  if (!member) return {};
-  if (!member->is_int64() || member->get_int64().get(to) != simdjson::SUCCESS) {
-    return wrong_type(name, "a whole number");
-  }
-  return {};
+  return read_scalar(find(name), name, "a whole number", to);
 }
 
 Status ConfigObject::read(std::string_view name, double& to) const {
-  const std::optional<dom::element> member = find(name);
-  if (!member) return {};
-  if (member->get_double().get(to) != simdjson::SUCCESS) return wrong_type(name, "a number");
-  return {};
+  return read_scalar(find(name), name, "a number", to);
 }
 
 Status ConfigObject::read(std::string_view name, std::vector<std::string>& to) const {
