@@ -1,9 +1,9 @@
 #include "common/json/dates.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <chrono>
-#include <ctime>
 
 #include "common/base/text.h"
 
@@ -182,12 +182,7 @@ std::string date_of_time(WallTime time) {
   const auto since = time.time_since_epoch();
   const auto seconds = std::chrono::floor<std::chrono::seconds>(since);
   const auto nanos = std::chrono::duration_cast<std::chrono::nanoseconds>(since - seconds).count();
-  const std::time_t at = seconds.count();
-  std::tm parts{};
-  gmtime_r(&at, &parts);
-  char date[32];
-  std::strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &parts);
-  return fmt::format("{}.{:09}Z", date, nanos);
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:09}Z", fmt::gmtime(seconds.count()), nanos);
 }
 
 }  // namespace rqlite::json
