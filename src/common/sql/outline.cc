@@ -49,13 +49,10 @@ bool only_selects(std::string_view sql) {
 }
 
 bool only_deletes(std::string_view sql) {
-  constexpr std::string_view kWords[] = {"drop", "begin", "commit", "end"};
-  return std::ranges::all_of(split_statements(sql), [&kWords](std::string_view statement) {
+  return std::ranges::all_of(split_statements(sql), [](std::string_view statement) {
     const Verb verb = verb_of(statement);
-    const std::string_view first = Scanner(statement).next();
     return verb == Verb::kDelete || verb == Verb::kSelect ||
-           std::ranges::any_of(
-               kWords, [first](std::string_view word) { return equal_ignoring_case(first, word); });
+           is_one_of(Scanner(statement).next(), {"drop", "begin", "commit", "end"});
   });
 }
 
@@ -80,8 +77,7 @@ ParameterNumbers parameters_of(std::string_view statement) {
 bool begins_immediately(std::string_view statement) {
   Scanner scanner(statement);
   scanner.next();
-  const std::string_view kind = scanner.next();
-  return equal_ignoring_case(kind, "immediate") || equal_ignoring_case(kind, "exclusive");
+  return is_one_of(scanner.next(), {"immediate", "exclusive"});
 }
 
 }  // namespace rqlite::sql

@@ -18,8 +18,7 @@ Pragma read_pragma(Scanner scanner) {
 }
 
 bool is_on(std::string_view value) {
-  return equal_ignoring_case(value, "on") || equal_ignoring_case(value, "yes") ||
-         equal_ignoring_case(value, "true") || to_number(value).value_or(0) != 0;
+  return is_one_of(value, {"on", "yes", "true"}) || to_number(value).value_or(0) != 0;
 }
 
 std::string pragma_name(std::string_view sql) {

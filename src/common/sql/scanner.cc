@@ -39,10 +39,7 @@ bool Scanner::skip_blanks() {
 }
 
 bool Scanner::only_white_space_left() const {
-  for (std::size_t i = at_; i < sql_.size(); i++) {
-    if (!is_blank(sql_[i])) return false;
-  }
-  return true;
+  return std::ranges::all_of(sql_.substr(at_), is_blank);
 }
 
 std::string_view Scanner::next() {

@@ -67,8 +67,7 @@ std::set<std::string> tables_read_by(std::string_view text) {
   Scanner scanner(text);
   std::set<std::string> names;
   for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
-    const bool begins_tables =
-        equal_ignoring_case(token, "from") || equal_ignoring_case(token, "join");
+    const bool begins_tables = is_one_of(token, {"from", "join"});
     const bool may_list_tables = !names.empty() && (token == "," || token == "(");
     if (!begins_tables && !may_list_tables) continue;
     Scanner ahead = scanner;
