@@ -5,14 +5,10 @@
 #include <utility>
 #include <variant>
 
-#include "common/base/check.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
-#include "services/backup/aws_credentials.h"
 #include "services/backup/directory_storage.h"
-#include "services/backup/gcs_storage.h"
-#include "services/backup/retries.h"
-#include "services/backup/s3_storage.h"
+#include "services/backup/google_token.h"
 
 namespace rqlite::backup {
 namespace {
@@ -24,77 +20,38 @@ constexpr Nanos kWatchArchiveEvery = std::chrono::milliseconds(200);
 
 }  // namespace
 
-std::unique_ptr<Storage> open_object_storage(const Place& place, const Surroundings& surroundings) {
-  const Network network =
-      with_retries(surroundings.network, surroundings.clock, surroundings.sleeper);
-  if (const auto* s3 = std::get_if<S3Config>(&place)) {
-    AwsCredentials credentials(
-        {s3->access_key_id, s3->secret_access_key, "", std::nullopt},
-        {surroundings.files, surroundings.clock, surroundings.environment, network});
-    return std::make_unique<S3Storage>(*s3, network.internet, std::move(credentials));
-  }
-  const auto* gcs = std::get_if<GcsConfig>(&place);
-  CHECK(gcs != nullptr);
-  auto account = [&files = surroundings.files, path = gcs->credentials_path] {
-    return ServiceAccount::read(files, path);
-  };
-  return std::make_unique<GcsStorage>(
-      *gcs, GoogleToken(std::move(account), network.internet, surroundings.clock),
-      network.internet);
-}
-
 Status check_credentials(const Place& place, FileSystem& files) {
   const auto* gcs = std::get_if<GcsConfig>(&place);
   return gcs == nullptr ? Status() : ServiceAccount::read(files, gcs->credentials_path).status();
 }
 
 BackupService::BackupService(BackupConfig config, std::unique_ptr<Database> database,
-                             Dependencies dependencies)
+                             const Dependencies& deps)
     : config_(std::move(config)),
-      deps_(std::move(dependencies)),
+      clock_(deps.storage.clock),
+      watch_every_(deps.archive == nullptr ? kWatchEvery : kWatchArchiveEvery),
       database_(std::move(database)),
-      pause_(deps_.clock) {}
-
-std::unique_ptr<BackupService> BackupService::start(BackupConfig config,
-                                                    std::unique_ptr<Database> database,
-                                                    Dependencies dependencies) {
-  std::unique_ptr<BackupService> service(
-      new BackupService(std::move(config), std::move(database), std::move(dependencies)));
-  service->storage_ = service->open_storage();
-  const Dependencies& deps = service->deps_;
-  service->uploader_ = std::make_unique<Uploader>(
-      service->config_,
-      Uploader::Dependencies{*service->database_, *service->storage_, deps.files, deps.clock,
-                             service->pause_, deps.origins, deps.scratch_path, deps.forks_path,
-                             deps.archive, deps.storage_owner, deps.recovered_from, deps.name});
-  service->verifier_ = std::make_unique<Verifier>(
-      service->config_, Verifier::Dependencies{*service->database_,
-                                               *service->storage_,
-                                               {deps.files, deps.clock, service->pause_},
-                                               deps.scratch_path,
-                                               deps.archive});
-  service->thread_ = Thread("backup", [&self = *service] { self.run(); });
-  return service;
-}
-
-std::unique_ptr<Storage> BackupService::open_storage() {
-  std::unique_ptr<Storage> storage;
-  Status usable;
-  if (const auto* place = std::get_if<DirectoryConfig>(&config_.place)) {
-    auto directory = std::make_unique<DirectoryStorage>(
-        *place, DirectoryStorage::Dependencies{deps_.files, deps_.clock, pause_, deps_.owner});
-    usable = directory->prepare();
-    storage = std::move(directory);
-  } else {
-    usable = check_credentials(config_.place, deps_.files);
-    storage = open_object_storage(config_.place, {deps_.files, deps_.clock, deps_.environment,
-                                                  connections_.network(), pause_});
-  }
+      storage_(config_.place, 1, deps.storage),
+      pause_(storage_.sleeper()),
+      uploader_(config_, {*database_, storage_.front(), deps.storage.files, clock_, pause_,
+                          deps.origins, deps.scratch_path, deps.forks_path, deps.archive,
+                          deps.storage_owner, deps.recovered_from, deps.name}),
+      verifier_(config_, {*database_,
+                          storage_.front(),
+                          {deps.storage.files, clock_, pause_},
+                          deps.scratch_path,
+                          deps.archive}) {
+  FileSystem& files = deps.storage.files;
+  const auto* directory = std::get_if<DirectoryConfig>(&config_.place);
+  const Status usable =
+      directory != nullptr
+          ? DirectoryStorage(*directory, {files, clock_, pause_, deps.storage.owner}).prepare()
+          : check_credentials(config_.place, files);
   if (!usable.ok()) {
     warn("uploader", "cannot store backups in {} until this is corrected: {}",
          text_of(config_.place), usable.text());
   }
-  return storage;
+  thread_ = Thread("backup", [this] { run(); });
 }
 
 void BackupService::run() {
@@ -104,26 +61,24 @@ void BackupService::run() {
   for (const age::Recipient& each : config_.encryption.recipients) {
     log("uploader", "encrypting backups to {}", each.text());
   }
-  const Clock& clock = deps_.clock;
-  TimePoint next = later(clock.now(), config_.interval);
-  const Nanos watch_every = deps_.archive == nullptr ? kWatchEvery : kWatchArchiveEvery;
+  TimePoint next = later(clock_.now(), config_.interval);
   while (true) {
     const bool is_urgent = pause_.wait([this] { return is_awaited_.load(); },
-                                       std::min(next, later(clock.now(), watch_every)));
+                                       std::min(next, later(clock_.now(), watch_every_)));
     if (pause_.is_stopped()) break;
     if (is_urgent) {
-      uploader_->serve_archive(/*is_urgent=*/true);
+      uploader_.serve_archive(/*is_urgent=*/true);
       pause_.change([this] { is_awaited_ = false; });
       continue;
     }
-    if (clock.now() >= next) {
-      uploader_->check();
-      if (config_.verify && !is_awaited_) verifier_->check();
-      next = next_check(next, config_.interval, clock.now());
+    if (clock_.now() >= next) {
+      uploader_.check();
+      if (config_.verify && !is_awaited_) verifier_.check();
+      next = next_check(next, config_.interval, clock_.now());
     }
-    uploader_->serve_archive();
-    verifier_->watch();
-    if (const auto due_in = uploader_->watch()) next = std::min(next, later(clock.now(), *due_in));
+    uploader_.serve_archive();
+    verifier_.watch();
+    if (const auto due_in = uploader_.watch()) next = std::min(next, later(clock_.now(), *due_in));
   }
   log("uploader", "upload service shutting down");
 }
@@ -132,11 +87,6 @@ void BackupService::serve_archive(TimePoint deadline) {
   // Not wake(), which could shorten the uploader's wait for a new time stamp.
   pause_.change([this] { is_awaited_ = true; });
   (void)pause_.wait([this] { return !is_awaited_; }, deadline);  // the archive knows the outcome
-}
-
-void BackupService::interrupt() {
-  pause_.stop();
-  connections_.cancel();
 }
 
 void BackupService::stop() {

@@ -1,9 +1,13 @@
 #include "services/backup/storage_pool.h"
 
+#include <functional>
+#include <utility>
 #include <variant>
 
-#include "services/backup/backup_service.h"
 #include "services/backup/directory_storage.h"
+#include "services/backup/gcs_storage.h"
+#include "services/backup/retries.h"
+#include "services/backup/s3_storage.h"
 
 namespace rqlite::backup {
 
@@ -14,9 +18,21 @@ StoragePool::StoragePool(const Place& place, std::size_t size, const Dependencie
     if (const auto* directory = std::get_if<DirectoryConfig>(&place)) {
       storages_.push_back(std::make_unique<DirectoryStorage>(
           *directory, DirectoryStorage::Dependencies{files, clock, pause_, owner}));
+      continue;
+    }
+    const Network network =
+        with_retries(connections_.emplace_back(ca_file_of(place)).network(), clock, pause_);
+    if (const auto* s3 = std::get_if<S3Config>(&place)) {
+      AwsCredentials credentials({s3->access_key_id, s3->secret_access_key, "", std::nullopt},
+                                 {files, clock, environment, network});
+      storages_.push_back(
+          std::make_unique<S3Storage>(*s3, network.internet, std::move(credentials)));
     } else {
-      const Network network = connections_.emplace_back(ca_file_of(place)).network();
-      storages_.push_back(open_object_storage(place, {files, clock, environment, network, pause_}));
+      const GcsConfig& gcs = std::get<GcsConfig>(place);
+      const auto account =
+          std::bind_front(ServiceAccount::read, std::ref(files), gcs.credentials_path);
+      storages_.push_back(std::make_unique<GcsStorage>(
+          gcs, GoogleToken(account, network.internet, clock), network.internet));
     }
   }
 }

@@ -31,7 +31,7 @@ class StoragePool {
 
   [[nodiscard]] Storage& front() const { return *storages_.front(); }
   [[nodiscard]] std::vector<Storage*> all() const;
-  [[nodiscard]] Sleeper& sleeper() { return pause_; }
+  [[nodiscard]] Pause& sleeper() { return pause_; }
   // Ends all requests and sleeps, now and later. From any thread.
   void cancel();
 

@@ -70,13 +70,10 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
                              std::function<backup::Owner()> owner) {
   if (!config_) return;
   if (config_->history > Nanos::zero()) start_archive(store, recorder);
-  backup::BackupService::Dependencies dependencies{
-      context_.files,
-      clock_,
-      context_.environment,
+  const backup::BackupService::Dependencies dependencies{
+      {context_.files, clock_, context_.environment, peer::to_text(store.member().raft_id())},
       backup::read_versions(context_.files, store.paths().backup_origins()),
       [&store] { return store.directory().scratch_path(); },
-      peer::to_text(store.member().raft_id()),
       store.paths().backup_forks(),
       archive_.get(),
       std::move(owner),
@@ -86,8 +83,8 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
     if (archive_) archive_->on_copy(record.index.value(), record.state.session);
   };
   pause_ = std::make_shared<Pause>(clock_);
-  std::unique_ptr<backup::BackupService> started = backup::BackupService::start(
-      *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), std::move(dependencies));
+  auto started = std::make_shared<backup::BackupService>(
+      *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), dependencies);
   MutexLock lock(mutex_);
   service_ = std::move(started);
 }
