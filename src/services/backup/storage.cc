@@ -13,34 +13,7 @@ namespace {
 
 constexpr std::uint64_t kReadBytes = 256 << 10;
 
-struct FreeDigest {
-  void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
-};
-
-class Md5 {
- public:
-  Md5()
-      : context_(EVP_MD_CTX_new()),
-        is_there_(EVP_DigestInit_ex(context_.get(), EVP_md5(), nullptr) == 1) {}
-
-  void add(BytesView bytes) {
-    if (is_there_) EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size());
-  }
-  Bytes take() {
-    if (!is_there_) return {};
-    Bytes digest(EVP_MAX_MD_SIZE, '\0');
-    unsigned size = 0;
-    EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(digest.data()), &size);
-    digest.resize(size);
-    return digest;
-  }
-
- private:
-  const std::unique_ptr<EVP_MD_CTX, FreeDigest> context_;
-  const bool is_there_;  // systems in FIPS mode do without MD5
-};
-
-// Lets put() read from memory.
+// Lets put() and md5_of() read from memory.
 class BytesFile final : public File {
  public:
   explicit BytesFile(BytesView bytes) : bytes_(bytes) {}
@@ -144,20 +117,27 @@ Status check_is_own(Storage& storage, const std::string& name, const Version& ve
 }
 
 Result<Bytes> md5_of(File& file, std::uint64_t offset, std::uint64_t size) {
-  Md5 md5;
-  const Status status = read_in_pieces(file, offset, offset + size, kReadBytes, "the file",
-                                       [&](std::uint64_t, BytesView piece) {
-                                         md5.add(piece);
-                                         return Status();
-                                       });
-  if (!status.ok()) return status;
-  return md5.take();
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> md5(EVP_MD_CTX_new(),
+                                                                    EVP_MD_CTX_free);
+  // Systems in FIPS mode do without MD5.
+  const bool is_there = EVP_DigestInit_ex(md5.get(), EVP_md5(), nullptr) == 1;
+  const auto add = [&](std::uint64_t, BytesView piece) {
+    if (is_there) EVP_DigestUpdate(md5.get(), piece.data(), piece.size());
+    return Status();
+  };
+  RETURN_IF_ERROR(read_in_pieces(file, offset, offset + size, kReadBytes, "the file", add));
+  if (!is_there) return Bytes();
+
+  Bytes digest(EVP_MAX_MD_SIZE, '\0');
+  unsigned digest_bytes = 0;
+  EVP_DigestFinal_ex(md5.get(), reinterpret_cast<unsigned char*>(digest.data()), &digest_bytes);
+  digest.resize(digest_bytes);
+  return digest;
 }
 
 Bytes md5_of(BytesView bytes) {
-  Md5 md5;
-  md5.add(bytes);
-  return md5.take();
+  BytesFile file(bytes);
+  return *md5_of(file, 0, bytes.size());
 }
 
 }  // namespace rqlite::backup
