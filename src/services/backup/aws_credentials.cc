@@ -25,13 +25,9 @@ constexpr auto kLocalPatience = 5s;
 constexpr const char* kContainerHost = "http://169.254.170.2";
 constexpr const char* kInstanceHost = "http://169.254.169.254";
 
-AwsKeys keys_in(const std::map<std::string, std::string>& settings) {
-  const auto value = [&](const char* name) {
-    const auto found = settings.find(name);
-    return found == settings.end() ? std::string() : found->second;
-  };
-  return {value("aws_access_key_id"), value("aws_secret_access_key"), value("aws_session_token"),
-          std::nullopt};
+AwsKeys keys_in(std::map<std::string, std::string> settings) {
+  return {settings["aws_access_key_id"], settings["aws_secret_access_key"],
+          settings["aws_session_token"], std::nullopt};
 }
 
 bool has_both(const AwsKeys& keys) {
