@@ -75,6 +75,19 @@ void add_checksum(curl::Headers& to, const Bytes& md5) {
   to.emplace_back("Content-MD5", std::move(text));
 }
 
+// Sends `size` bytes of `content` from `offset` on, whose checksum is `md5`.
+curl::Request put_request(std::string url, curl::Headers headers, File& content,
+                          std::uint64_t offset, std::uint64_t size, const Bytes& md5) {
+  add_checksum(headers, md5);
+  const auto read = [&content, offset](std::uint64_t at, char* to, std::size_t wanted) {
+    return content.read(offset + at, to, wanted);
+  };
+  return {.method = "PUT",
+          .url = std::move(url),
+          .headers = std::move(headers),
+          .upload = curl::Upload{read, size}};
+}
+
 // For each request that creates an object, but not for the parts of an upload.
 curl::Headers encryption_of(const S3Config& config) {
   curl::Headers headers;
@@ -250,17 +263,9 @@ Result<S3Storage::Written> S3Storage::put_whole(const std::string& name, File& c
                                                 const std::optional<Stored>& replaced) {
   const Result<Bytes> digest = md5_of(content, 0, size);
   if (!digest.ok()) return digest.error();
-  curl::Headers headers = headers_of(config_, version);
-  add_checksum(headers, *digest);
-  const auto read = [&](std::uint64_t offset, char* to, std::size_t wanted) {
-    return content.read(offset, to, wanted);
-  };
-  const Result<std::string> tag = replace(name,
-                                          {.method = "PUT",
-                                           .url = url(name),
-                                           .headers = std::move(headers),
-                                           .upload = curl::Upload{read, size}},
-                                          replaced);
+  const Result<std::string> tag =
+      replace(name, put_request(url(name), headers_of(config_, version), content, 0, size, *digest),
+              replaced);
   if (!tag.ok()) return tag.error();
   return Written{*tag, to_hex(*digest)};
 }
@@ -310,29 +315,14 @@ Result<Bytes> S3Storage::put_each_part(const std::string& name, const std::strin
     const Result<Bytes> digest = md5_of(content, offset, bytes);
     if (!digest.ok()) return digest.error();
     digests += *digest;
-    const Result<std::string> tag =
-        put_part(url(name, fmt::format("partNumber={}&uploadId={}", number, upload)), content,
-                 offset, bytes, *digest);
-    if (!tag.ok()) return tag.error();
-    list +=
-        fmt::format("<Part><PartNumber>{}</PartNumber><ETag>\"{}\"</ETag></Part>", number, *tag);
+    const std::string query = fmt::format("partNumber={}&uploadId={}", number, upload);
+    const Result<curl::Response> response =
+        send(put_request(url(name, query), {}, content, offset, bytes, *digest));
+    if (!response.ok()) return response.error();
+    list += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>\"{}\"</ETag></Part>", number,
+                        tag_of(*response));
   }
   return list + "</CompleteMultipartUpload>";
-}
-
-Result<std::string> S3Storage::put_part(const std::string& url, File& content, std::uint64_t offset,
-                                        std::uint64_t size, const Bytes& digest) {
-  curl::Headers headers;
-  add_checksum(headers, digest);
-  const auto read = [&](std::uint64_t at, char* to, std::size_t wanted) {
-    return content.read(offset + at, to, wanted);
-  };
-  const Result<curl::Response> response = send({.method = "PUT",
-                                                .url = url,
-                                                .headers = std::move(headers),
-                                                .upload = curl::Upload{read, size}});
-  if (!response.ok()) return response.error();
-  return tag_of(*response);
 }
 
 Status S3Storage::check(const std::string& name, File& content, std::uint64_t size,

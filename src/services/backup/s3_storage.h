@@ -87,9 +87,6 @@ class S3Storage final : public Storage {
   // Uploads all parts and returns the list that completes the upload.
   Result<Bytes> put_each_part(const std::string& name, const std::string& upload, File& content,
                               std::uint64_t size, Bytes& digests);
-  // Returns the part's ETag.
-  Result<std::string> put_part(const std::string& url, File& content, std::uint64_t offset,
-                               std::uint64_t size, const Bytes& digest);
   // Ok if the storage has the same content.
   Status check(const std::string& name, File& content, std::uint64_t size, const Written& written);
 
