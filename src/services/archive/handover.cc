@@ -20,10 +20,6 @@ constexpr Nanos kListMarkersEvery = std::chrono::milliseconds(200);
 // Two new clusters may write the owner at once, and a service may then refuse one of them.
 constexpr int kRefusalsMax = 3;
 
-bool is_temporary(const Status& error) {
-  return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
-}
-
 // Both names lack the folder.
 std::string heartbeat_of(const std::string& marker) {
   return "." + marker.substr(0, marker.rfind('_'));
@@ -63,7 +59,7 @@ Result<std::optional<std::string>> Handover::read(const std::string& name) {
   const Nanos took = clock_.now() - began;
   read_timeout_ = std::clamp<Nanos>(2 * took, kReadTimeout, std::chrono::minutes(1));
   if (got.ok()) return std::optional(text);
-  if (is_temporary(got)) return got;
+  if (backup::is_temporary(got)) return got;
   // Only a listing proves that it is missing.
   const Result<std::vector<std::string>> names = storage_.list_in(folder_, {name});
   if (!names.ok() || !names->empty()) return names.ok() ? got : names.error();
@@ -113,7 +109,7 @@ Status Handover::keep_heartbeat(bool is_new) {
       is_new ? storage_.replace_object(
                    name, fmt::format("{}\n", clock_.wall_now().time_since_epoch().count()))
              : storage_.remove(name);
-  if (status.ok() || (!is_new && !is_temporary(status)))
+  if (status.ok() || (!is_new && !backup::is_temporary(status)))
     next_heartbeat_ = is_new ? later(clock_.now(), kBeatEvery) : TimePoint::max();
   return status;
 }
@@ -143,7 +139,8 @@ Status Handover::take(Sleeper& sleeper, Nanos timeout) {
   int refusals = 0;
   const auto retries = [&](const Status& error) {
     if (error.code() == Code::kInvalid || clock_.now() >= retries_end) return false;
-    return (is_temporary(error) || ++refusals <= kRefusalsMax) && sleeper.sleep(kListMarkersEvery);
+    return (backup::is_temporary(error) || ++refusals <= kRefusalsMax) &&
+           sleeper.sleep(kListMarkersEvery);
   };
   for (Status claimed = claim(); !claimed.ok(); claimed = claim()) {
     if (!retries(claimed)) return claimed;

@@ -20,10 +20,6 @@ using namespace std::chrono_literals;
 constexpr Nanos kPauseMin = 500ms;
 constexpr Nanos kPauseMax = 10s;
 
-bool may_recover(const Status& error) {
-  return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
-}
-
 // Whether the backup `name` is newer than `stamped`, one with a time stamp. Indexes come first,
 // because a copy of a bucket has new times.
 Result<bool> is_newer(Storage& storage, const std::string& name, const std::string& stamped) {
@@ -125,7 +121,7 @@ Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
   for (Nanos pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
     Result<Downloaded> done =
         download_once(config, storage, identities, files, path, clock, deadline, choose);
-    if (done.ok() || !may_recover(done.error())) return done;
+    if (done.ok() || !is_temporary(done.error())) return done;
     if (clock.now() + pause >= deadline || !sleeper.sleep(pause)) return done;
     log("downloader", "cannot download from {} yet, trying again: {}", text_of(config.place),
         done.error().text());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "services/backup/storage.h"
 
 namespace rqlite::backup {
 namespace {
@@ -16,10 +17,7 @@ constexpr Nanos kFirstPause = 500ms;
 }  // namespace
 
 bool may_pass(const Result<curl::Response>& outcome) {
-  if (!outcome.ok()) {
-    const Code code = outcome.error().code();
-    return code == Code::kUnavailable || code == Code::kDeadline;
-  }
+  if (!outcome.ok()) return is_temporary(outcome.error());
   switch (outcome->status) {
     case 200:
       // S3 may find an error after it has sent the head of its response, and whitespace to keep

@@ -112,6 +112,11 @@ class Storage {
 inline Status listing_denied(const Status& error) { return {Code::kDenied, error.text()}; }
 inline bool is_listing_denied(const Status& error) { return error.code() == Code::kDenied; }
 
+// Whether the same call may succeed a little later.
+inline bool is_temporary(const Status& error) {
+  return error.code() == Code::kUnavailable || error.code() == Code::kDeadline;
+}
+
 // Reads the object and returns whether it is the same as `content`: for storages whose checksums
 // cannot be compared.
 Result<bool> has_same(Storage& storage, const std::string& name, File& content);
