@@ -9,22 +9,7 @@
 namespace rqlite::archive {
 namespace {
 
-// Both return false once the page is complete.
-
-bool list_load(const Object& load, const history::Filter& filter, history::Page& page) {
-  if (filter.author ||
-      (filter.until && load.unix_milliseconds > history::unix_milliseconds_of(*filter.until))) {
-    return true;
-  }
-  if (page.writes.size() >= filter.limit) {
-    page.next = {load.last};
-    return false;
-  }
-  page.writes.push_back(
-      {.id = {load.last}, .unix_milliseconds = load.unix_milliseconds, .is_load = true});
-  return true;
-}
-
+// Returns false once the page is complete.
 Result<bool> list_entries(BytesView bytes, std::uint64_t through, const history::Filter& filter,
                           history::Page& page) {
   const Result<WritesContent> content = WritesContent::decode(bytes);
@@ -89,8 +74,8 @@ Result<Listing> list_archived(const Reader& reader, std::string cluster,
       wants_more = list_entries(*bytes, through, filter, listing.page);
     } else if (each.kind == Object::Kind::kGap) {
       listing.gaps.push_back(impassable(bucket, each).text());
-    } else if (each.last <= through && each.unix_milliseconds >= since) {
-      wants_more = list_load(each, filter, listing.page);
+    } else if (each.last <= through) {
+      wants_more = history::add_load({each.last}, each.unix_milliseconds, filter, listing.page);
     }
     if (!wants_more.ok()) return wants_more.error().with_context(bucket.path_of(each));
     if (!*wants_more) break;

@@ -137,15 +137,14 @@ bool ends_before(WriteId id, const Filter& filter, Page& page) {
   return page.next.has_value();
 }
 
-bool add_load(const Seal& load, const Filter& filter, Page& page) {
-  const WriteId id{load.index};
-  if (filter.author || !is_in_range(id, load.unix_milliseconds, filter)) return true;
+}  // namespace
+
+bool add_load(WriteId id, std::int64_t time, const Filter& filter, Page& page) {
+  if (filter.author || !is_in_range(id, time, filter)) return true;
   if (ends_before(id, filter, page)) return false;
-  page.writes.push_back({.id = id, .unix_milliseconds = load.unix_milliseconds, .is_load = true});
+  page.writes.push_back({.id = id, .unix_milliseconds = time, .is_load = true});
   return true;
 }
-
-}  // namespace
 
 bool add_writes(const Entry& entry, const Filter& filter, Page& page) {
   const std::int64_t time = entry.header.unix_milliseconds;
@@ -197,7 +196,9 @@ Result<Page> list_writes(const Catalog& catalog, const Filter& filter, Progress&
   for (std::size_t left = catalog.intervals.size(); left > 0 && !page.next; left--) {
     const Interval& interval = catalog.intervals[left - 1];
     const std::optional<Seal>& end = interval.end;
-    if (end && end->lineage == snapshot::Lineage::kLoaded && !add_load(*end, filter, page)) break;
+    if (end && end->lineage == snapshot::Lineage::kLoaded &&
+        !add_load({end->index}, end->unix_milliseconds, filter, page))
+      break;
     if (end && end->lineage == snapshot::Lineage::kInstalled) {
       note_missing(end->last + 1, end->index, end->unix_milliseconds);
     }

@@ -64,6 +64,8 @@ struct Page {
 
 // Adds the entry's matching requests, newest first. Returns false once the page is complete.
 bool add_writes(const Entry& entry, const Filter& filter, Page& page);
+// Likewise for a load at `time`, in Unix milliseconds.
+bool add_load(WriteId id, std::int64_t time, const Filter& filter, Page& page);
 
 Result<Page> list_writes(const Catalog& catalog, const Filter& filter, Progress& progress);
 
