@@ -124,12 +124,6 @@ Status add_earlier(FileSystem& files, const std::string& path,
   return {};
 }
 
-StoredIntervals lost_by(Status loss) {
-  StoredIntervals none;
-  none.loss = std::move(loss);
-  return none;
-}
-
 }  // namespace
 
 Status check_main(FileSystem& files, const snapshot::DatabaseFiles& paths,
@@ -157,7 +151,7 @@ StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles&
                                const snapshot::SnapshotRecord& record, File* main) {
   StoredIntervals found;
   Result<std::vector<std::string>> names = list_history(files, paths.history());
-  if (!names.ok()) return lost_by(names.error());
+  if (!names.ok()) return {.loss = names.error()};
   if (auto reader = BlockReader::open(files, fmt::format("{}/{}", paths.history(), kTailName));
       reader.ok()) {
     const Result<Interval> start = read_start(*reader);
@@ -178,7 +172,7 @@ StoredIntervals find_intervals(FileSystem& files, const snapshot::DatabaseFiles&
   found.tail.reset();
   // Intervals before a replacement have a main file of their own.
   if (!found.closed.empty() && found.closed.back().was_replaced()) return found;
-  return lost_by(unchanged);
+  return {.loss = unchanged};
 }
 
 }  // namespace rqlite::history

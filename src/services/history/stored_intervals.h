@@ -17,11 +17,11 @@ namespace rqlite::history {
 struct StoredIntervals {
   // Oldest first. Each ends where the next begins, and the last at the snapshot, even if its file
   // goes on.
-  std::vector<Interval> closed;
-  std::optional<Interval> open;          // begins at the snapshot; only its start block counts
-  std::shared_ptr<const Tail> tail;      // begins at the snapshot; may be null
-  std::optional<MainChecksum> checksum;  // of the main file, if it is known
-  Status loss;                           // why older files are of no use; ok if there are none
+  std::vector<Interval> closed = {};
+  std::optional<Interval> open = {};          // begins at the snapshot; only its start block counts
+  std::shared_ptr<const Tail> tail = {};      // begins at the snapshot; may be null
+  std::optional<MainChecksum> checksum = {};  // of the main file, if it is known
+  Status loss = {};                           // why older files are of no use; ok if there are none
 };
 
 // Ok if `main` is as the snapshot `record` has left it. Then also sets `checksum`, if there is one.
