@@ -35,21 +35,13 @@ BackupDownload::BackupDownload(const Context& context, backup::RestoreConfig con
       storages_(config_.place, archive::kParallelDownloads,
                 {context_.files, context_.clock, context_.environment,
                  std::to_string(random_from_system())}),
-      thread_("restore", [this, take_over = std::move(take_over)] {
-        Status status = run(take_over);
-        MutexLock lock(mutex_);
-        outcome_ = std::move(status);
-      }) {}
+      thread_("restore",
+              [this, take_over = std::move(take_over)] { outcome_.taker()(run(take_over)); }) {}
 
 BackupDownload::~BackupDownload() {
   progress_.cancel();
   storages_.cancel();
   thread_.join();
-}
-
-std::optional<Status> BackupDownload::outcome() {
-  MutexLock lock(mutex_);
-  return outcome_;
 }
 
 Status BackupDownload::run(const TakeOver& take_over) {

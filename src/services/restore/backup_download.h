@@ -7,7 +7,7 @@
 #include <string>
 
 #include "common/base/clock.h"
-#include "common/base/mutex.h"
+#include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/base/thread.h"
 #include "services/archive/plan.h"
@@ -44,8 +44,8 @@ class BackupDownload {
   BackupDownload& operator=(const BackupDownload&) = delete;
 
   // Nullopt: it has not ended. kInvalid: the backup is no SQLite file, cannot be decrypted, or its
-  // archived writes cannot be replayed.
-  [[nodiscard]] std::optional<Status> outcome() EXCLUDES(mutex_);
+  // archived writes cannot be replayed. It can be taken once.
+  [[nodiscard]] std::optional<Status> outcome() { return outcome_.wait_for(Nanos::zero()); }
   // Whether the backup has turned out to be encrypted, or to have an archive. Then kInvalid calls
   // for other settings, and is no reason to begin without the data.
   [[nodiscard]] bool has_found_data() const { return has_found_data_; }
@@ -73,8 +73,7 @@ class BackupDownload {
   std::atomic<bool> is_first_start_{false};
   std::atomic<bool> is_verified_{false};
 
-  Mutex mutex_;
-  std::optional<Status> outcome_ GUARDED_BY(mutex_);
+  const Awaited<Status> outcome_;
   Thread thread_;
 };
 
