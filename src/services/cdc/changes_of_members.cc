@@ -23,8 +23,8 @@ void send_missed(Service* service, net::Request request, std::shared_ptr<net::Re
   const auto rows = peer::number_of(request, "rows");
   const Position sent{raft::Index(*after),
                       raft::Index(peer::number_of(request, "part").value_or(0)), rows.value_or(0)};
-  service->ask(sent, rows.has_value(), [reply](Result<Bytes> missed) {
-    reply->send(missed.ok() ? peer::content(std::move(*missed)) : peer::failure(missed.error()));
+  service->ask(sent, rows.has_value(), [reply](const Result<MissedChanges>& missed) {
+    reply->send(missed.ok() ? peer::content(encode(*missed)) : peer::failure(missed.error()));
   });
 }
 

@@ -6,14 +6,6 @@
 #include "services/cdc/receiver.h"
 
 namespace rqlite::cdc {
-namespace {
-
-Result<Bytes> encode_if_ok(const Result<MissedChanges>& missed) {
-  if (!missed.ok()) return missed.error();
-  return encode(*missed);
-}
-
-}  // namespace
 
 Service::Service(Options options, const Clock& clock)
     : options_(std::move(options)), clock_(clock), receiver_(make_receiver(options_.config)) {}
@@ -132,7 +124,7 @@ void Service::run() {
       if (std::exchange(voters_changed_, false)) transmitter_->announce_soon();
     }
     for (const Question& each : questions) {
-      each.then(encode_if_ok(queue_->missed_after(each.sent, each.knows_parts)));
+      each.then(queue_->missed_after(each.sent, each.knows_parts));
     }
     const TimePoint next = transmitter_->run(leads);
     MutexLock lock(mutex_);

@@ -59,7 +59,7 @@ class Service {
   void note(const OtherMembers::Progress& progress) EXCLUDES(mutex_);
   // The leader asks for the changes after `sent`; see ChangeQueue::missed_after(). Calls `then` on
   // the service's thread.
-  using Then = std::function<void(Result<Bytes>)>;
+  using Then = std::function<void(const Result<MissedChanges>&)>;
   void ask(const Position& sent, bool knows_parts, Then then) EXCLUDES(mutex_);
 
   struct Report {
