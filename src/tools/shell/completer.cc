@@ -91,8 +91,8 @@ terminal::Completions Completer::complete(std::string_view line) const {
     if (command->name == ".consistency") {
       add_matching(std::array{"linearizable", "none", "strong", "weak"});
     }
-    if (is_one_of(command->name,
-                  {".blobarray", ".changes", ".forcewrites", ".headers", ".pager", ".timer"})) {
+    if (is_one_of(command->name, {".bail", ".blobarray", ".changes", ".forcewrites", ".headers",
+                                  ".pager", ".timer"})) {
       add_matching(std::array{"off", "on"});
     }
   } else {
