@@ -7,7 +7,6 @@
 #include <string>
 
 #include "api/results/results_json.h"
-#include "common/base/bytes.h"
 #include "common/base/memory_budget.h"
 #include "common/base/status.h"
 #include "common/net/message.h"

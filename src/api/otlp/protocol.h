@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "api/otlp/metrics.h"
-#include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "common/curl/client.h"

@@ -12,7 +12,6 @@
 #include "cluster/bootstrap/founding_messages.h"
 #include "cluster/port/cluster.h"
 #include "common/base/advice.h"
-#include "storage/command/level.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::port {

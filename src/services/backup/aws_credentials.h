@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 
-#include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"

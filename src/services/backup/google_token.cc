@@ -1,6 +1,5 @@
 #include "services/backup/google_token.h"
 
-#include <fmt/format.h>
 #include <openssl/bio.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>

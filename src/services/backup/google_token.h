@@ -3,7 +3,6 @@
 #include <functional>
 #include <string>
 
-#include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"

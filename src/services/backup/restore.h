@@ -10,7 +10,6 @@
 #include "common/base/file_system.h"
 #include "common/base/pause.h"
 #include "common/base/result.h"
-#include "common/json/config.h"
 #include "services/backup/backup_service.h"
 #include "services/backup/config.h"
 #include "services/backup/encryption.h"

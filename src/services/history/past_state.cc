@@ -1,7 +1,5 @@
 #include "services/history/past_state.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cluster/peer/peer_protocol.h"
-#include "common/base/log.h"
 #include "services/backup/succession.h"
 #include "services/restore/store_copy.h"
 #include "storage/replica/store.h"

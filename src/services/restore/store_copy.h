@@ -6,7 +6,6 @@
 #include <optional>
 #include <string>
 
-#include "common/base/clock.h"
 #include "common/base/pause.h"
 #include "services/backup/storage.h"
 #include "services/backup/uploader.h"

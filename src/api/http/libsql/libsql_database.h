@@ -5,10 +5,7 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
-#include <string>
-#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "api/hrana/endpoint.h"
 #include "api/hrana/stream.h"

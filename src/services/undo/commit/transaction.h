@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "services/undo/plan/plan.h"
 #include "services/undo/plan/rules.h"
