@@ -14,7 +14,7 @@ import {selectPage} from "./data_select.js";
 import {stage} from "./data_stage.js";
 import {TableView} from "./data_view.js";
 import {LiveSwitch} from "./live.js";
-import {attempt, button, byId, element} from "./page.js";
+import {attempt, button, byId, element, showError} from "./page.js";
 
 /** @import {Entry} from "./data_catalog.js" */
 
@@ -29,9 +29,7 @@ const list = new TableList();
 const bar = new SaveBar(() => load());
 const live = new LiveSwitch("data", {
   onReply: attempt(liveTrouble, showLiveReply),
-  onFailure: attempt(liveTrouble, (/** @type {Error} */ error) => {
-    throw error;
-  }),
+  onFailure: (error) => showError(liveTrouble, error.message),
   onToggle: (isOn) => view && goTo({...view.place, live: isOn}),
 });
 

@@ -25,6 +25,12 @@ export function element(tag, attributes = {}, ...children) {
 export const button = (text, click, attributes = {}) =>
   element("button", {type: "button", click, ...attributes}, text);
 
+// Without a text, it hides the place.
+export function showError(place, text = "") {
+  if (place.textContent !== text) place.textContent = text;  // or it would be read out each time
+  place.hidden = !text;
+}
+
 // Makes a function that does what a click asks for, and shows in `place` why it failed.
 export function attempt(place, work) {
   return async (event) => {

@@ -3,20 +3,11 @@
 
 import {inPlainEnglish} from "./api.js";
 import {LiveSwitch} from "./live.js";
-import {byId, element} from "./page.js";
+import {byId, element, showError} from "./page.js";
 import {outcomeSection, RowsView, shownAmongSeveral} from "./result.js";
 import {IS_WRITE, statementsOf} from "./script.js";
 
 const ONLY_QUERIES = "Live follows only queries, and has changed nothing. Turn it off to run a write.";
-
-/**
- * @param {HTMLElement} place
- * @param {string} [text] none hides the place
- */
-function showError(place, text = "") {
-  if (place.textContent !== text) place.textContent = text;  // or it would be read out each time
-  place.hidden = !text;
-}
 
 export class LiveQuery {
   #switch;

@@ -4,8 +4,8 @@ import {ask} from "./api.js";
 import {seconds} from "./chart.js";
 import {MetricChart} from "./metric_chart.js";
 import {History, parseMetrics} from "./metrics.js";
-import {byId, bytes, copyButton, count, duration, element, recall, remember, sortHeads,
-  table} from "./page.js";
+import {byId, bytes, copyButton, count, duration, element, recall, remember, showError,
+  sortHeads, table} from "./page.js";
 
 const STATUS_MS = 5000;
 const METRICS_MS = 2000;
@@ -37,10 +37,7 @@ const troubles = new Map();
 function report(source, text) {
   if (text) troubles.set(source, text); else troubles.delete(source);
   const texts = [...new Set(troubles.values())];
-  const place = byId("trouble");
-  const now = texts.join("\n");
-  if (place.textContent !== now) place.textContent = now;  // or it would be read out each time
-  place.hidden = !now;
+  showError(byId("trouble"), texts.join("\n"));
 }
 
 let knownState = {text: "", kind: ""};
