@@ -1,7 +1,7 @@
 // The page about the statements that run now, and those that took longest.
 
 import {ask} from "./api.js";
-import {attempt, button, byId, count, duration, element, whileShown} from "./page.js";
+import {arrange, attempt, button, byId, count, duration, element, whileShown} from "./page.js";
 import {planTree} from "./result.js";
 import {explain} from "./script.js";
 
@@ -41,10 +41,7 @@ function show(place, entries, nothing) {
     text.textContent = facts;
     return item;
   });
-  for (const old of [...place.children]) if (!items.includes(old)) old.remove();
-  items.forEach((item, i) => {
-    if (place.children[i] !== item) place.insertBefore(item, place.children[i] ?? null);
-  });
+  arrange(place, items);
   if (!items.length) place.append(element("li", {}, nothing));
 }
 

@@ -9,7 +9,7 @@ import {firstPage, goTo} from "./data_place.js";
 import {withWholeValues} from "./data_rows.js";
 import {draftOf, isNew, stage} from "./data_stage.js";
 import {isNumeric} from "./data_value.js";
-import {attempt, button, count, element} from "./page.js";
+import {arrange, attempt, button, count, element} from "./page.js";
 
 /** @import {Column, Table} from "./data_catalog.js" */
 /** @import {Place} from "./data_place.js" */
@@ -91,13 +91,7 @@ export class Grid {
         return [content, this.#lines.get(content) ?? this.#lineOf(row)];
       }),
     );
-    const lines = [...this.#lines.values()];
-    this.#focus.keepDuring(() => {
-      for (const old of [...this.#body.rows]) if (!lines.includes(old)) old.remove();
-      lines.forEach((line, i) => {
-        if (this.#body.rows[i] !== line) this.#body.insertBefore(line, this.#body.rows.item(i));
-      });
-    });
+    this.#focus.keepDuring(() => arrange(this.#body, [...this.#lines.values()]));
     this.#showSelection();
   }
 

@@ -25,6 +25,14 @@ export function element(tag, attributes = {}, ...children) {
 export const button = (text, click, attributes = {}) =>
   element("button", {type: "button", click, ...attributes}, text);
 
+// As replaceChildren(), but a child that is in its place is not moved, so that it keeps the focus.
+export function arrange(place, children) {
+  for (const old of [...place.children]) if (!children.includes(old)) old.remove();
+  children.forEach((child, i) => {
+    if (place.children[i] !== child) place.insertBefore(child, place.children.item(i));
+  });
+}
+
 // Without a text, it hides the place.
 export function showError(place, text = "") {
   if (place.textContent !== text) place.textContent = text;  // or it would be read out each time
