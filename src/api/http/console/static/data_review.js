@@ -8,7 +8,8 @@ import {dryRun, Rejection, saveChanges} from "./data_save.js";
 import {stage} from "./data_stage.js";
 import {isSame, valueIn} from "./data_value.js";
 import {columnsAtStake} from "./data_write.js";
-import {attempt, button, count, element, table as tableView} from "./page.js";
+import {attempt, button, count, element} from "./page.js";
+import {changesTable} from "./result.js";
 
 /** @import {Column} from "./data_catalog.js" */
 /** @import {Effects} from "./data_save.js" */
@@ -135,18 +136,11 @@ async function showEditsOfOthers(change, item) {
 
 /** @param {Effects} effects */
 function dryRunView({changes, warnings = []}) {
-  const rows = Object.entries(changes).map(([name, each]) => ({
-    name,
-    numbers: ACTIONS.map((action) => each[action] ?? 0),
-  }));
-  const further = rows.flatMap(({numbers}) => numbers).reduce((a, b) => a + b, 0) - stage.changes.length;
+  const numbers = Object.values(changes).flatMap((each) => ACTIONS.map((action) => each[action] ?? 0));
+  const further = numbers.reduce((a, b) => a + b, 0) - stage.changes.length;
   return [
     element("h3", {}, "Dry run: nothing is stored yet"),
-    tableView(
-      ["table", "inserted", "updated", "deleted"],
-      rows.map(({name, numbers}) => [name, ...numbers]),
-      "Rows that would change",
-    ),
+    changesTable(changes),
     further > 0
       ? element(
           "p",

@@ -163,14 +163,19 @@ function outcomeView({sql, result}, number) {
         : [element("p", {}, "Not executed, or rolled back.")]));
 }
 
-// What a dry run would store, as script.js tells it.
-export function previewView({changes, schemaChanged, warnings = []}) {
+// The rows that a dry run would change, counted by table.
+export function changesTable(changes) {
   const rows = Object.entries(changes).map(([name, counts]) =>
     [name, counts.insert ?? 0, counts.update ?? 0, counts.delete ?? 0]);
+  return table(["table", "inserted", "updated", "deleted"], rows, "Rows that would change");
+}
+
+// What a dry run would store, as script.js tells it.
+export function previewView({changes, schemaChanged, warnings = []}) {
   return element("section", {id: "changes", class: "outcome"},
     element("h2", {}, "Preview: nothing was stored"),
     ...(schemaChanged ? [element("p", {class: "error"}, "The schema would change.")] : []),
-    rows.length ? table(["table", "inserted", "updated", "deleted"], rows, "Rows that would change")
+    Object.keys(changes).length ? changesTable(changes)
       : element("p", {}, schemaChanged ? "No row would be inserted, updated or deleted."
         : "No row would change."),
     ...warnings.map((text) => element("p", {class: "error"}, text)));
