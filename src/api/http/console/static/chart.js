@@ -12,25 +12,18 @@ export function svg(tag, attributes, text = "") {
 }
 
 /**
- * A line has gaps where there is no point.
+ * A line has gaps where there is no point. A point between two gaps is a dot.
  * @param {(number[] | null)[]} points x and y of each
- * @returns {string[][]} the stretches between the gaps
  */
-export function runsOf(points) {
+export function pathOf(points) {
   const runs = [[]];
   for (const point of points) {
     if (point) runs.at(-1).push(point.map((each) => each.toFixed(1)).join(" "));
     else runs.push([]);
   }
-  return runs.filter((run) => run.length);
+  return runs.filter((run) => run.length)
+    .map((run) => `M${run.join("L")}${run.length === 1 ? "h0" : ""}`).join("");
 }
-
-/**
- * A point between two gaps is a dot.
- * @type {(runs: string[][]) => string}
- */
-export const pathOf = (runs) =>
-  runs.map((run) => `M${run.join("L")}${run.length === 1 ? "h0" : ""}`).join("");
 
 /** @type {(name: string, value: string, style: number) => HTMLElement} */
 export function legendItem(name, value, style) {

@@ -1,7 +1,7 @@
 // @ts-check
 // Draws the lines and bars of all charts. Positions are rounded, but values keep every digit.
 
-import {legendItem, pathOf, runsOf, STYLES, svg} from "./chart.js";
+import {legendItem, pathOf, STYLES, svg} from "./chart.js";
 import {element} from "./page.js";
 
 const TOP = 10;
@@ -155,8 +155,8 @@ export class TimePlot {
                 svg("text", {x: Math.max(half, Math.min(x(at), width - half)), y: height - 6,
                              "text-anchor": "middle"}, text)];
       }),
-      ...this.#lines.map((line, i) => svg("path", {class: `line style${i % STYLES}`, d: pathOf(runsOf(
-        line.points.map(({time, value}) => (isDrawable(value) ? [x(time), y(Number(value))] : null))))})),
+      ...this.#lines.map((line, i) => svg("path", {class: `line style${i % STYLES}`, d: pathOf(
+        line.points.map(({time, value}) => (isDrawable(value) ? [x(time), y(Number(value))] : null)))})),
       this.#marks);
     this.#describe();
   }
