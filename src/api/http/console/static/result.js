@@ -15,9 +15,7 @@ export function planTree(rows) {
   const lists = new Map([[0, element("ul", {class: "plan"})]]);
   for (const [id, parent, , detail] of rows) {
     const item = element("li", {}, detail);
-    if (!lists.has(parent)) lists.set(parent, element("ul"));
-    const list = lists.get(parent);
-    list.append(item);
+    lists.get(parent)?.append(item);
     lists.set(id, element("ul"));
     item.append(lists.get(id));
   }
