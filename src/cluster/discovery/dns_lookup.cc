@@ -52,15 +52,45 @@ DiscoReport fixed_part(const SrvConfig& config) {
   return report;
 }
 
-// Returns what a lookup has found, and records it.
-Result<std::vector<std::string>> recorded(Result<std::vector<std::string>> found,
-                                          DiscoFigures& figures) {
-  if (found.ok()) {
-    figures.found(*found);
-  } else {
-    figures.count(found.error());
+// "1.2.3.4:4002", "[fd00::1]:4002".
+std::string join_host_port(const std::string& ip, std::uint16_t port) {
+  const bool is_v6 = ip.find(':') != std::string::npos;
+  return (is_v6 ? "[" + ip + "]" : ip) + ":" + std::to_string(port);
+}
+
+// Sorts the addresses and removes duplicates.
+void tidy(std::vector<std::string>& addresses) {
+  std::sort(addresses.begin(), addresses.end());
+  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+}
+
+Result<std::vector<std::string>> resolve_name(const DnsConfig& config, Resolver& resolver,
+                                              const Environment& environment) {
+  if (const std::optional<std::string> hosts = environment(kHosts)) return hosts_in(*hosts);
+  const Result<std::vector<std::string>> found = resolver.addresses_of(config.name);
+  if (!found.ok()) return found.error();
+  std::vector<std::string> addresses;
+  for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, config.port));
+  tidy(addresses);
+  return addresses;
+}
+
+Result<std::vector<std::string>> resolve_service(const SrvConfig& config, Resolver& resolver) {
+  const Result<std::vector<SrvRecord>> records = resolver.services_of(config.dns_name());
+  if (!records.ok()) return records.error();
+  std::vector<std::string> addresses;
+  for (const SrvRecord& record : *records) {
+    if (record.target.empty()) {
+      return Status(Code::kUnavailable,
+                    "lookup " + config.dns_name() + ": its record says that there is no host");
+    }
+    // A target is a complete name: the dot disables the search list of resolv.conf.
+    const Result<std::vector<std::string>> found = resolver.addresses_of(record.target + ".");
+    if (!found.ok()) return found.error();
+    for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, record.port));
   }
-  return found;
+  tidy(addresses);
+  return addresses;
 }
 
 }  // namespace
@@ -95,58 +125,30 @@ Result<SrvConfig> SrvConfig::parse(BytesView json) {
 
 std::string SrvConfig::dns_name() const { return "_" + service + "._tcp." + name; }
 
-DnsLookup::DnsLookup(DnsConfig config, Resolver& resolver, Environment environment,
+DnsLookup::DnsLookup(const DnsConfig& config, Resolver& resolver, const Environment& environment,
                      const Clock& clock)
-    : config_(std::move(config)),
-      resolver_(resolver),
-      environment_(std::move(environment)),
-      figures_(fixed_part(config_), clock) {}
+    : resolve_([=, &resolver] { return resolve_name(config, resolver, environment); }),
+      figures_(fixed_part(config), clock) {}
 
-Result<std::vector<std::string>> DnsLookup::find() { return recorded(resolve(), figures_); }
+DnsLookup::DnsLookup(const SrvConfig& config, Resolver& resolver, const Clock& clock)
+    : resolve_([=, &resolver] { return resolve_service(config, resolver); }),
+      figures_(fixed_part(config), clock) {}
 
-Result<std::vector<std::string>> DnsLookup::resolve() {
-  if (const std::optional<std::string> hosts = environment_(kHosts)) return hosts_in(*hosts);
-  const Result<std::vector<std::string>> found = resolver_.addresses_of(config_.name);
-  if (!found.ok()) return found.error();
-  std::vector<std::string> addresses;
-  for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, config_.port));
-  tidy(addresses);
-  return addresses;
-}
-
-SrvLookup::SrvLookup(SrvConfig config, Resolver& resolver, const Clock& clock)
-    : config_(std::move(config)), resolver_(resolver), figures_(fixed_part(config_), clock) {}
-
-Result<std::vector<std::string>> SrvLookup::find() { return recorded(resolve(), figures_); }
-
-Result<std::vector<std::string>> SrvLookup::resolve() {
-  const Result<std::vector<SrvRecord>> records = resolver_.services_of(config_.dns_name());
-  if (!records.ok()) return records.error();
-  std::vector<std::string> addresses;
-  for (const SrvRecord& record : *records) {
-    if (record.target.empty()) {
-      return Status(Code::kUnavailable,
-                    "lookup " + config_.dns_name() + ": its record says that there is no host");
-    }
-    // A target is a complete name: the dot disables the search list of resolv.conf.
-    const Result<std::vector<std::string>> found = resolver_.addresses_of(record.target + ".");
-    if (!found.ok()) return found.error();
-    for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, record.port));
+Result<std::vector<std::string>> DnsLookup::find() {
+  Result<std::vector<std::string>> found = resolve_();
+  if (found.ok()) {
+    figures_.found(*found);
+  } else {
+    figures_.count(found.error());
   }
-  tidy(addresses);
-  return addresses;
+  return found;
 }
-
-namespace {
-
-constexpr const char* kDnsContext = "error reading DNS configuration";
-
-}  // namespace
 
 Result<std::unique_ptr<SystemLookup>> SystemLookup::open(DiscoMode mode, BytesView config,
                                                          std::uint16_t raft_port,
                                                          const Environment& environment,
                                                          const Clock& clock) {
+  constexpr const char* kDnsContext = "error reading DNS configuration";
   CHECK(!has_key(mode));
   std::unique_ptr<SystemLookup> made(new SystemLookup(clock));
   if (mode == DiscoMode::kDns) {
@@ -156,7 +158,7 @@ Result<std::unique_ptr<SystemLookup>> SystemLookup::open(DiscoMode mode, BytesVi
   } else {
     const Result<SrvConfig> parsed = SrvConfig::parse(config);
     if (!parsed.ok()) return parsed.error().with_context(kDnsContext);
-    made->lookup_ = std::make_unique<SrvLookup>(*parsed, made->resolver_, clock);
+    made->lookup_ = std::make_unique<DnsLookup>(*parsed, made->resolver_, clock);
   }
   return made;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -33,48 +34,33 @@ struct SrvConfig {
   [[nodiscard]] std::string dns_name() const;
 };
 
-// Finds nodes by a name: each of its addresses is a node, all on the same port.
-//
-// The environment variable RQLITE_DISCO_DNS_HOSTS, a list "host:port,host:port", replaces the name
-// service: find() returns its elements in their order.
-class DnsLookup final : public AddressLookup {
+// Finds addresses of other nodes. Arguments passed by reference must outlive it.
+class DnsLookup {
  public:
-  // Arguments passed by reference must outlive it.
-  DnsLookup(DnsConfig config, Resolver& resolver, Environment environment, const Clock& clock);
+  // By a name: each of its addresses is a node, all on the same port.
+  //
+  // The environment variable RQLITE_DISCO_DNS_HOSTS, a list "host:port,host:port", replaces the
+  // name service: find() returns its elements in their order.
+  DnsLookup(const DnsConfig& config, Resolver& resolver, const Environment& environment,
+            const Clock& clock);
+  // By a service's records: each address of each host they name is a node, on the record's port.
+  // Ignores priority and weight. A target that cannot be resolved fails the whole lookup: founding
+  // a cluster with a node missing by chance would be unsafe.
+  DnsLookup(const SrvConfig& config, Resolver& resolver, const Clock& clock);
 
-  Result<std::vector<std::string>> find() override;
-  [[nodiscard]] DiscoReport report() const override { return figures_.report(); }
+  // Returns the nodes' Raft addresses, "host:port", sorted and without duplicates; there may be
+  // none. Blocks until they are found; kUnavailable if it is stopped first.
+  Result<std::vector<std::string>> find();
+  // Any thread.
+  [[nodiscard]] DiscoReport report() const { return figures_.report(); }
 
  private:
-  Result<std::vector<std::string>> resolve();
-
-  const DnsConfig config_;
-  Resolver& resolver_;
-  const Environment environment_;
-  DiscoFigures figures_;
-};
-
-// Finds nodes by a service's records: each address of each host they name is a node, on the
-// record's port. Ignores priority and weight. A target that cannot be resolved fails the whole
-// lookup: founding a cluster with a node missing by chance would be unsafe.
-class SrvLookup final : public AddressLookup {
- public:
-  // Arguments passed by reference must outlive it.
-  SrvLookup(SrvConfig config, Resolver& resolver, const Clock& clock);
-
-  Result<std::vector<std::string>> find() override;
-  [[nodiscard]] DiscoReport report() const override { return figures_.report(); }
-
- private:
-  Result<std::vector<std::string>> resolve();
-
-  const SrvConfig config_;
-  Resolver& resolver_;
+  const std::function<Result<std::vector<std::string>>()> resolve_;
   DiscoFigures figures_;
 };
 
 // Implements -disco-mode=dns and dns-srv with the system's resolver.
-class SystemLookup final : public AddressLookup {
+class SystemLookup {
  public:
   // `config` is the JSON text of read_disco_config(), `raft_port` the port to which this node's
   // Raft address is bound. The error is the text for the user: "error reading DNS configuration:
@@ -84,8 +70,8 @@ class SystemLookup final : public AddressLookup {
                                                     const Environment& environment,
                                                     const Clock& clock);
 
-  Result<std::vector<std::string>> find() override { return lookup_->find(); }
-  [[nodiscard]] DiscoReport report() const override { return lookup_->report(); }
+  Result<std::vector<std::string>> find() { return lookup_->find(); }
+  [[nodiscard]] DiscoReport report() const { return lookup_->report(); }
 
   // Cancels the current find() and all later ones. Any thread.
   void stop() { pause_->stop(); }
@@ -96,7 +82,7 @@ class SystemLookup final : public AddressLookup {
 
   const std::shared_ptr<Pause> pause_;
   SystemResolver resolver_;
-  std::unique_ptr<AddressLookup> lookup_;
+  std::unique_ptr<DnsLookup> lookup_;
 };
 
 }  // namespace rqlite::discovery

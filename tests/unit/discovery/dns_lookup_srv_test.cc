@@ -20,7 +20,7 @@ class SrvLookupTest : public testing::Test {
 
   FakeClock clock_;
   FakeResolver resolver_;
-  SrvLookup lookup_{{"db.local", "raft"}, resolver_, clock_};
+  DnsLookup lookup_{{"db.local", "raft"}, resolver_, clock_};
 };
 
 TEST_F(SrvLookupTest, EveryAddressOfEveryTargetIsANode) {
