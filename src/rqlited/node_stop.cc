@@ -86,13 +86,10 @@ bool Node::leave() {
   Result<net::HeaderFields> credentials = join_login(options_);
   Status status = credentials.status();
   if (status.ok()) {
-    Pause sleeper(clock_);
-    membership::Leaver::Options leaving;
-    leaving.headers = cluster_->headers();
-    for (auto& field : *credentials) leaving.headers.push_back(std::move(field));
-    status = membership::Leaver(store_->member(), cluster_->members(), cluster_->client(), clock_,
-                                sleeper, std::move(leaving))
-                 .leave();
+    net::HeaderFields headers = cluster_->headers();
+    for (auto& field : *credentials) headers.push_back(std::move(field));
+    status = membership::leave_cluster(store_->member(), cluster_->members(), cluster_->client(),
+                                       headers, clock_);
   }
   if (!status.ok()) {
     // The operator must now make sure that the cluster does not wait for this node.

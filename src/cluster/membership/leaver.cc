@@ -41,6 +41,32 @@ bool passes(Code code) {
 
 constexpr std::size_t kLeaveAnswerBytesMax = 64 << 10;
 
+Status remove_here(MembersService& members, const std::string& node_id, Nanos timeout) {
+  const Awaited<Status> removed;
+  members.remove(node_id, removed.taker());
+  if (const auto status = removed.wait_for(timeout)) return *status;
+  return {Code::kDeadline, "the removal takes too long"};
+}
+
+Status remove_at(const std::string& leader, net::Client& client, const net::HeaderFields& headers,
+                 const std::string& node_id, Nanos timeout) {
+  JsonMembers body;
+  body.add("id", node_id);
+  net::Call call{.address = leader,
+                 .method = "DELETE",
+                 .target = std::string(peer::kForwardPath) + "/remove",
+                 .headers = headers,
+                 .body = body.to_json(),
+                 .timeout = timeout,
+                 .connect_timeout = timeout};
+  const net::CallResult result = client.fetch(std::move(call), kLeaveAnswerBytesMax);
+  if (!result.response.ok()) return result.response.error();
+  if (result.response->status == 200) return {};
+  if (result.response->status == 401) return {Code::kInvalid, "unauthorized"};
+  return peer::failure_of_leader(result.response->status, result.response->headers,
+                                 result.response->body);
+}
+
 }  // namespace
 
 Status LeaveLoop::run() {
@@ -87,48 +113,23 @@ void LeaveLoop::wait_until_seen() {
   }
 }
 
-Status Leaver::leave() {
+Status leave_cluster(replica::ClusterMember& self, MembersService& members, net::Client& client,
+                     const net::HeaderFields& headers, const Clock& clock) {
   using Leader = replica::Leader;
-  const auto is_member = [this] { return self_.membership().contains(self_.raft_id()); };
-  const auto find_leader = [this, is_member]() -> std::optional<Leader> {
-    if (const std::optional<Leader> leader = self_.leader()) return leader;
+  const auto is_member = [&] { return self.membership().contains(self.raft_id()); };
+  const auto find_leader = [&]() -> std::optional<Leader> {
+    if (const std::optional<Leader> leader = self.leader()) return leader;
     if (is_member()) return std::nullopt;
-    const std::optional<Leader> heir = self_.heir();
-    if (heir) self_.pass_over(heir->id);
+    const std::optional<Leader> heir = self.heir();
+    if (heir) self.pass_over(heir->id);
     return heir;
   };
-  LeaveLoop::Dependencies deps{find_leader,
-                               [this](const Leader& leader, Nanos timeout) {
-                                 return leader.is_self ? ask_self(timeout)
-                                                       : ask(leader.member.raft_address, timeout);
-                               },
-                               is_member, sleeper_, clock_};
-  return LeaveLoop(options_.loop, std::move(deps)).run();
-}
-
-Status Leaver::ask_self(Nanos timeout) {
-  const Awaited<Status> removed;
-  members_.remove(self_.node_id(), removed.taker());
-  if (const auto status = removed.wait_for(timeout)) return *status;
-  return {Code::kDeadline, "the removal takes too long"};
-}
-
-Status Leaver::ask(const std::string& leader, Nanos timeout) {
-  JsonMembers body;
-  body.add("id", self_.node_id());
-  net::Call call{.address = leader,
-                 .method = "DELETE",
-                 .target = std::string(peer::kForwardPath) + "/remove",
-                 .headers = options_.headers,
-                 .body = body.to_json(),
-                 .timeout = timeout,
-                 .connect_timeout = timeout};
-  const net::CallResult result = client_.fetch(std::move(call), kLeaveAnswerBytesMax);
-  if (!result.response.ok()) return result.response.error();
-  if (result.response->status == 200) return {};
-  if (result.response->status == 401) return {Code::kInvalid, "unauthorized"};
-  return peer::failure_of_leader(result.response->status, result.response->headers,
-                                 result.response->body);
+  const auto remove = [&](const Leader& leader, Nanos timeout) {
+    if (leader.is_self) return remove_here(members, self.node_id(), timeout);
+    return remove_at(leader.member.raft_address, client, headers, self.node_id(), timeout);
+  };
+  Pause sleeper(clock);
+  return LeaveLoop({}, {find_leader, remove, is_member, sleeper, clock}).run();
 }
 
 }  // namespace rqlite::membership

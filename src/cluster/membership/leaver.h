@@ -64,37 +64,9 @@ class LeaveLoop {
 class MembersService;
 
 // Removes this node from its cluster before it stops, so that it does not count as missing. Runs a
-// LeaveLoop. Blocks. Used by one thread.
-class Leaver {
- public:
-  struct Options {
-    net::HeaderFields headers = {};  // of requests to the leader: the cluster, and credentials
-    LeaveLoop::Options loop;
-  };
-
-  // All must outlive it. `sleeper` is never woken.
-  Leaver(replica::ClusterMember& self, MembersService& members, net::Client& client,
-         const Clock& clock, Sleeper& sleeper, Options options)
-      : self_(self),
-        members_(members),
-        client_(client),
-        clock_(clock),
-        sleeper_(sleeper),
-        options_(std::move(options)) {}
-
-  // As LeaveLoop::run().
-  Status leave();
-
- private:
-  Status ask_self(Nanos timeout);
-  Status ask(const std::string& leader, Nanos timeout);
-
-  replica::ClusterMember& self_;
-  MembersService& members_;
-  net::Client& client_;
-  const Clock& clock_;
-  Sleeper& sleeper_;
-  const Options options_;
-};
+// LeaveLoop, and returns its result. Blocks. `headers` are those of requests to the leader: the
+// cluster, and credentials.
+Status leave_cluster(replica::ClusterMember& self, MembersService& members, net::Client& client,
+                     const net::HeaderFields& headers, const Clock& clock);
 
 }  // namespace rqlite::membership
