@@ -138,7 +138,10 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       check_sqlite,
       cannot_fail(ignore_time_zone),
       cannot_fail([this] { shares_ = plan_open_files(options_); }),
-      [this] { return start_profiles(); },
+      [this] {
+        return profiles_.create(posix_file_system(), {options_.cpu_profile, options_.mem_profile,
+                                                      options_.trace_profile});
+      },
       [this] { return jobs_.open(); },
       [this] { return take_directory(); },
       [this] { return read_peers().with_context(kStore); },
@@ -198,15 +201,6 @@ void Node::finish_start() {
   has_started_ = true;
 }
 
-Status Node::start_profiles() {
-  Result<Profiles> profiles = Profiles::create(
-      posix_file_system(), {options_.cpu_profile, options_.mem_profile, options_.trace_profile},
-      clock_);
-  if (!profiles.ok()) return profiles.error();
-  profiles_.emplace(std::move(*profiles));
-  return {};
-}
-
 Status Node::read_peers() {
   Result<PeersFile> peers =
       read_peers_file(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
@@ -216,9 +210,14 @@ Status Node::read_peers() {
 }
 
 Status Node::open_api() {
-  Result<std::shared_ptr<const auth::Credentials>> credentials = read_credentials();
+  if (!options_.auth.empty()) users_file_.emplace(options_.auth, posix_file_system(), clock_);
+  Result<UsersFile::Shared> credentials = users_file_ ? users_file_->open() : UsersFile::Shared();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
-  Result<std::shared_ptr<const auth::TokenVerifier>> tokens = read_token_keys();
+  if (!options_.auth_jwt_key_file.empty()) {
+    token_keys_file_.emplace(options_.auth_jwt_key_file, posix_file_system(), clock_);
+  }
+  Result<TokenKeysFile::Shared> tokens =
+      token_keys_file_ ? token_keys_file_->open() : TokenKeysFile::Shared();
   if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
   http::LocalNode::Options api;
   api.http_address = options_.http_adv_addr;
@@ -323,18 +322,6 @@ Status Node::check_data_with_peers(const std::function<bool()>& stop_is_wanted) 
   if (peers_.recovery) return {};
   return check_is_no_copy(options_, *cluster_, posix_file_system(), stop_is_wanted)
       .with_context("clustering failure");
-}
-
-Result<std::shared_ptr<const auth::Credentials>> Node::read_credentials() {
-  if (options_.auth.empty()) return std::shared_ptr<const auth::Credentials>();
-  users_file_.emplace(options_.auth, posix_file_system(), clock_);
-  return users_file_->open();
-}
-
-Result<std::shared_ptr<const auth::TokenVerifier>> Node::read_token_keys() {
-  if (options_.auth_jwt_key_file.empty()) return std::shared_ptr<const auth::TokenVerifier>();
-  token_keys_file_.emplace(options_.auth_jwt_key_file, posix_file_system(), clock_);
-  return token_keys_file_->open();
 }
 
 void Node::look_at_users_file(bool is_asked) {

@@ -104,7 +104,6 @@ class Node final : private Drain::Node {
   void add_to(monitoring::MetricsText& text) const;
 
  private:
-  Status start_profiles();
   Status read_peers();
   Status needs_earlier_release(const std::string& why);
   Status prepare_restore();
@@ -116,9 +115,6 @@ class Node final : private Drain::Node {
   Status look_for_old_cluster(const std::function<bool()>& stop_is_wanted);
   // Refuses a harmful recovery, and a copy of a running member's data directory.
   Status check_data_with_peers(const std::function<bool()>& stop_is_wanted);
-  // Null: there is no file.
-  Result<std::shared_ptr<const auth::Credentials>> read_credentials();
-  Result<std::shared_ptr<const auth::TokenVerifier>> read_token_keys();
   Status open_tls();
   // Creates and locks the data directory, and fills its folder of extensions.
   Status take_directory();
@@ -169,7 +165,7 @@ class Node final : private Drain::Node {
 
   Teardown teardown_;
   OpenFiles shares_;
-  std::optional<Profiles> profiles_;
+  Profiles profiles_{clock_};
   std::optional<UsersFile> users_file_;
   std::optional<TokenKeysFile> token_keys_file_;
   std::optional<snapshot::DirectoryLock> lock_;  // until the store takes it

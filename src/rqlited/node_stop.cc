@@ -74,7 +74,7 @@ void Node::drain_clients(Nanos timeout) {
   server_->stop(timeout + kLastResponseTimeout);
   api_->node().websockets().await_closed(deadline - clock_.now());
   api_->node().finish_disk_work();  // it refers to the server
-  profiles_->write([this] { return http::metrics_text(api_->node()); });
+  profiles_.write([this] { return http::metrics_text(api_->node()); });
 }
 
 bool Node::leave() {

@@ -104,17 +104,16 @@ std::string cpu_table_of_this_process(Nanos elapsed) {
                    elapsed);
 }
 
-Result<Profiles> Profiles::create(FileSystem& files, const Paths& paths, const Clock& clock) {
-  Profiles profiles(clock);
-  RETURN_IF_ERROR(create_one(files, paths.cpu, "CPU profile", profiles.cpu_));
-  RETURN_IF_ERROR(create_one(files, paths.memory, "memory profile", profiles.memory_));
-  RETURN_IF_ERROR(create_one(files, paths.trace, "trace profile", profiles.trace_));
-  return profiles;
+Status Profiles::create(FileSystem& files, const Paths& paths) {
+  started_ = clock_.now();
+  RETURN_IF_ERROR(create_one(files, paths.cpu, "CPU profile", cpu_));
+  RETURN_IF_ERROR(create_one(files, paths.memory, "memory profile", memory_));
+  return create_one(files, paths.trace, "trace profile", trace_);
 }
 
 void Profiles::write(const std::function<Bytes()>& metrics) {
   fill(cpu_.get(), "CPU profile",
-       [this] { return cpu_table_of_this_process(clock_->now() - started_); });
+       [this] { return cpu_table_of_this_process(clock_.now() - started_); });
   fill(memory_.get(), "memory profile", memory_report);
   fill(trace_.get(), "trace profile", metrics);
 }

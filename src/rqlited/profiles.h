@@ -38,17 +38,17 @@ class Profiles {
     std::string trace;   // all metrics
   };  // empty: no file
 
+  explicit Profiles(const Clock& clock) : clock_(clock) {}  // must outlive it
+
   // Creates the requested files. The error is the text for the user.
-  static Result<Profiles> create(FileSystem& files, const Paths& paths, const Clock& clock);
+  Status create(FileSystem& files, const Paths& paths);
 
   // Writes the files. Call this while the threads still run. `metrics` returns the text of
   // `/metrics`. Logs failures.
   void write(const std::function<Bytes()>& metrics);
 
  private:
-  explicit Profiles(const Clock& clock) : clock_(&clock), started_(clock.now()) {}
-
-  const Clock* clock_;
+  const Clock& clock_;
   TimePoint started_;
   std::unique_ptr<File> cpu_;
   std::unique_ptr<File> memory_;
