@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <tuple>
 
 #include "api/http/origin_policy.h"
 #include "common/age/keys.h"
@@ -166,6 +167,24 @@ bool repeats_recipient(const std::vector<std::string>& arguments) {
          }) > 1;
 }
 
+std::optional<std::string> validate_times(const Options& options) {
+  for (const auto& [name, time, may_be_zero] :
+       {std::tuple("write-queue-timeout", options.queue_timeout, true),
+        {"write-queue-drain-timeout", options.queue_drain_timeout, true},
+        {"write-timeout", options.write_timeout, true},
+        {"transaction-idle", options.transaction_idle, false},
+        {"transaction-interactive", options.transaction_interactive, false},
+        {"transaction-timeout", options.transaction_timeout, false},
+        {"slow-query", options.slow_query, true},
+        {"auto-vacuum-int", options.auto_vacuum_int, true},
+        {"auto-optimize-int", options.auto_optimize_int, true},
+        {"raft-scrub-int", options.raft_scrub_int, true}}) {
+    if (time.count() > 0 || (may_be_zero && time.count() == 0)) continue;
+    return fmt::format("-{} must {}", name, may_be_zero ? "not be negative" : "be positive");
+  }
+  return std::nullopt;
+}
+
 // Returns the first error, in the order that users of rqlite know.
 std::optional<std::string> validate(const Options& options) {
   std::string host;
@@ -281,33 +300,7 @@ std::optional<std::string> validate(const Options& options) {
   if (options.queue_spool_bytes > 0 && options.queue_spool_bytes < (64 << 10)) {
     return "-write-queue-spool-bytes must be 0, or at least 65536";
   }
-  if (options.queue_timeout < Options::Duration::zero()) {
-    return "-write-queue-timeout must not be negative";
-  }
-  if (options.queue_drain_timeout < Options::Duration::zero()) {
-    return "-write-queue-drain-timeout must not be negative";
-  }
-  if (options.write_timeout < Options::Duration::zero()) {
-    return "-write-timeout must not be negative";
-  }
-  if (options.transaction_idle <= Options::Duration::zero())
-    return "-transaction-idle must be positive";
-  if (options.transaction_interactive <= Options::Duration::zero()) {
-    return "-transaction-interactive must be positive";
-  }
-  if (options.transaction_timeout <= Options::Duration::zero()) {
-    return "-transaction-timeout must be positive";
-  }
-  if (options.slow_query < Options::Duration::zero()) return "-slow-query must not be negative";
-  if (options.auto_vacuum_int < Options::Duration::zero()) {
-    return "-auto-vacuum-int must not be negative";
-  }
-  if (options.auto_optimize_int < Options::Duration::zero()) {
-    return "-auto-optimize-int must not be negative";
-  }
-  if (options.raft_scrub_int < Options::Duration::zero()) {
-    return "-raft-scrub-int must not be negative";
-  }
+  if (std::optional<std::string> wrong = validate_times(options)) return wrong;
   if (options.read_connections_max < 0) return "-db-max-ro-conns must not be negative";
   if (options.raft_apply_timeout < Options::Duration::zero()) {
     return "-raft-apply-timeout must not be negative";
