@@ -23,42 +23,34 @@ namespace rqlite::http {
 namespace {
 
 // A request of the same client for the route of a tool.
-class ToolRequest {
- public:
-  ToolRequest(const net::Request& call, const mcp::Tool& tool, mcp::RouteRequest route)
-      : headers_(auth::bearer_as_basic(authorization_of(call))) {
-    headers_.add(mcp::kToolHeader, tool.name);
-    headers_.add("Idempotency-Key", route.key);
-    request_.method = tool.method;
-    request_.path = std::move(route.path);
-    request_.raw_query = std::move(route.query);
-    request_.body = std::move(route.body);
-    request_.headers = &headers_;
-    request_.client = call.client;
-  }
-  ToolRequest(const ToolRequest&) = delete;
-  ToolRequest& operator=(const ToolRequest&) = delete;
-
-  net::Request& get() { return request_; }
-
- private:
-  MadeHeaders headers_;
-  net::Request request_;
-};
+Pending tool_request(const Pending& call, const mcp::Tool& tool, mcp::RouteRequest route) {
+  MadeHeaders headers(auth::bearer_as_basic(authorization_of(call->request())));
+  headers.add(mcp::kToolHeader, tool.name);
+  headers.add("Idempotency-Key", route.key);
+  net::Request request;
+  request.method = tool.method;
+  request.path = std::move(route.path);
+  request.raw_query = std::move(route.query);
+  request.body = std::move(route.body);
+  request.headers = &headers;
+  request.client = call->request().client;
+  return make_pending(call->node(), std::move(request), call->reply());
+}
 
 // Calls `then`, on the connection's thread, with the limits under which the caller may use the
 // tool: empty if there are none, and nullopt if it may not use the tool.
 void find_limits(const Pending& call, const mcp::Tool& tool,
                  std::function<void(std::optional<Bytes>)> then) {
-  ToolRequest probe(call->request(), tool, {.path = std::string(tool.path)});
-  call->node().users().would_allow(std::move(probe.get()), [call, &tool, then = std::move(then)](
-                                                               const auth::Decision& decision) {
-    const Bytes limits = decision.identity ? decision.identity->limits : Bytes();
-    const bool is_for_writers = tool.id == mcp::Tool::kWrite || tool.id == mcp::Tool::kDryRun;
-    const bool only_reads = !limits.empty() && !sqlite::UserLimits(limits).allows_writes();
-    const bool may_use = decision.is_allowed() && !(is_for_writers && only_reads);
-    call->reply()->post([=] { then(may_use ? std::optional(limits) : std::nullopt); });
-  });
+  const Pending probe = tool_request(call, tool, {.path = std::string(tool.path)});
+  call->node().users().would_allow(
+      std::move(probe->request()),
+      [call, &tool, then = std::move(then)](const auth::Decision& decision) {
+        const Bytes limits = decision.identity ? decision.identity->limits : Bytes();
+        const bool is_for_writers = tool.id == mcp::Tool::kWrite || tool.id == mcp::Tool::kDryRun;
+        const bool only_reads = !limits.empty() && !sqlite::UserLimits(limits).allows_writes();
+        const bool may_use = decision.is_allowed() && !(is_for_writers && only_reads);
+        call->reply()->post([=] { then(may_use ? std::optional(limits) : std::nullopt); });
+      });
 }
 
 // `usable` has the caller's tools before number `next`.
@@ -107,8 +99,7 @@ class ToolCall : public std::enable_shared_from_this<ToolCall> {
       route_.query += mcp::kLimitedWriteParameters;
     }
     // A follower would forward a line break in the key unchecked.
-    const auto key =
-        idempotency_key(ToolRequest(call_->request(), tool_, {.key = route_.key}).get());
+    const auto key = idempotency_key(tool_request(call_, tool_, {.key = route_.key})->request());
     return key.ok() ? Status() : key.error().with_context("the argument key");
   }
 
@@ -116,11 +107,11 @@ class ToolCall : public std::enable_shared_from_this<ToolCall> {
     if (const Status status = prepare(limits); !status.ok()) {
       return finish(mcp::refused_call(tool_, status.text()));
     }
-    ToolRequest request(call_->request(), tool_, std::move(route_));
+    const Pending inner = tool_request(call_, tool_, std::move(route_));
     auto then = [self = shared_from_this()](const mcp::RouteResponse& response) {
       self->finish(mcp::result_of(self->tool_, response, self->context_));
     };
-    call_->node().api().handle(std::move(request.get()),
+    call_->node().api().handle(std::move(inner->request()),
                                make_tool_reply(call_->reply(), std::move(then)));
   }
 
