@@ -7,6 +7,7 @@
 #include "api/http/sql/execute.h"
 #include "api/http/upload.h"
 #include "common/age/signature.h"
+#include "common/base/gzip.h"
 #include "common/base/log.h"
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
@@ -25,8 +26,7 @@ constexpr std::size_t kTextBytesMax = 256 << 20;
 
 // Converts a text to SQL that SQLite reads to the end.
 Status make_readable(Bytes& sql, bool any_bytes) {
-  constexpr BytesView kGzip = "\x1f\x8b";
-  if (sql.starts_with(kGzip)) return invalid("the body is compressed: unpack it first");
+  if (is_gzip(sql)) return invalid("the body is compressed: unpack it first");
   RETURN_IF_ERROR(decode_text(sql));
   if (!any_bytes) {
     if (const Status status = check_utf8(sql); !status.ok()) {

@@ -296,11 +296,6 @@ Operation unified_operation() {
 
 namespace {
 
-void append_member(Bytes& to, std::string_view name, std::string_view text) {
-  to.append("\"").append(name).append("\":");
-  append_json_string(to, text);
-}
-
 // Why a script with this statement may not do what its author means; empty if there is no reason.
 // Unlike sqlite::syntax_error(), this reads on where the present schema has an objection.
 std::string_view script_error(BytesView statement) {
@@ -315,20 +310,16 @@ std::string_view script_error(BytesView statement) {
   return grammar.is_complete() ? "" : "syntax error";
 }
 
-void append_analysis(Bytes& to, sqlite::Connection& connection, BytesView sql, bool is_of_script) {
-  to += '{';
-  append_member(to, "original", sql);
-  to += ',';
+Bytes statement_analysis(sqlite::Connection& connection, BytesView sql, bool is_of_script) {
+  JsonMembers members;
+  members.add("original", sql);
   if (const std::optional<std::string> error = sqlite::syntax_error(connection, sql)) {
-    append_member(to, "error", *error);
+    members.add("error", *error);
   } else {
-    append_member(to, "rewritten", sql);
+    members.add("rewritten", sql);
   }
-  if (const std::string_view error = is_of_script ? script_error(sql) : ""; !error.empty()) {
-    to += ',';
-    append_member(to, "script_error", error);
-  }
-  to += '}';
+  if (is_of_script) members.add_unless_empty("script_error", script_error(sql));
+  return members.to_json();
 }
 
 net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool splits,
@@ -341,7 +332,7 @@ net::Response analysis_of(BytesView encoded, const RequestOptions& options, bool
     for (const BytesView sql :
          splits ? sql::split_statements(texts.sql()) : std::vector{texts.sql()}) {
       if (json.back() != '[') json += ',';
-      append_analysis(json, connection, sql, splits);
+      json += statement_analysis(connection, sql, splits);
     }
   }
   json += ']';
