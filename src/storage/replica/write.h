@@ -32,6 +32,12 @@ class OpenWrite {
   virtual void ran(const execution::RunAhead& run) = 0;
 };
 
+// What WriteCallback::applied() receives.
+struct Applied {
+  raft::Index index;
+  std::vector<command::RequestResult> results;
+};
+
 // Receives the outcome of a batch of requests. The store calls either applied() or failed(), once,
 // on one of its threads. Must not block.
 class WriteCallback {
@@ -44,6 +50,11 @@ class WriteCallback {
   // The batch was not applied here. kUnknown: it may have been applied, or still be. Any other
   // code: it never will be.
   virtual void failed(const Status& why) = 0;
+
+  // Calls one of the two.
+  void report(Result<Applied> outcome) {
+    outcome.ok() ? applied(outcome->index, std::move(outcome->results)) : failed(outcome.error());
+  }
 
   // The batch is committed. May be called before applied(), or before failed() with kUnknown.
   virtual void committed() {}
@@ -114,12 +125,6 @@ class BatchSink {
   virtual void confirm(raft::Index index, std::unique_ptr<WriteCallback> callback) = 0;
   // Once listen(nullptr) returns, the old listener is not called any more.
   virtual void listen(BatchListener* listener) = 0;
-};
-
-// What WriteCallback::applied() receives.
-struct Applied {
-  raft::Index index;
-  std::vector<command::RequestResult> results;
 };
 
 // A callback that passes either outcome to `then`.

@@ -141,21 +141,12 @@ TEST_F(IncomingDatabaseTest, AFileStaysForAsLongAsARestartMayWriteToIt) {
   EXPECT_TRUE(aside().empty());
 }
 
-class Ignored final : public WriteCallback {
- public:
-  void applied(raft::Index, std::vector<command::RequestResult>) override {}
-  void failed(const Status&) override {}
-};
-
 // A leader that stops or steps down refuses the entry that should follow the pieces.
 TEST_F(IncomingDatabaseTest, AFileStaysWhenThePiecesCameAndTheLastEntryDidNot) {
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 1, 2)), "");
   ASSERT_TRUE(machine_.snapshot().ok());
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 2, 2)), "");
-  ReplacementWrite(
-      machine_.set_aside(), {9, 0}, ReplacementWrite::Way::kPieces, [] {},
-      std::make_unique<Ignored>())
-      .failed({Code::kNotLeader, "not leader"});
+  release_file(machine_.set_aside(), 9, /*has_pieces=*/true, {Code::kNotLeader, "not leader"});
   restart();
   EXPECT_EQ(answer_to(piece_of(kSql, 9, 2, 2)), "");
   EXPECT_EQ(answer_to(new_term()), "");

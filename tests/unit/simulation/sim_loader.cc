@@ -61,9 +61,10 @@ void SimLoader::send_next() {
     sent_ += piece.bytes.size();
     return put(piece, replica::on_done([this](const Status& status) { sent(status); }));
   }
-  put(replacement_, std::make_unique<replica::ReplacementWrite>(
-                        set_aside_, replacement_, replica::ReplacementWrite::Way::kPieces,
-                        [this] { file_.clear(); }, ignored()));
+  put(replacement_, replica::on_done([this, file = replacement_.file](const Status& status) {
+        replica::release_file(set_aside_, file, /*has_pieces=*/true, status);
+        file_.clear();
+      }));
 }
 
 void SimLoader::sent(const Status& status) {

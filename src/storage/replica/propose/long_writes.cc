@@ -239,11 +239,7 @@ bool LongWrites::cancel(const Match& match, UniqueFunction<void(const Status&)> 
   held->write.callback = on_outcome([callback = std::move(held->write.callback),
                                      done = std::move(done)](Result<Applied> outcome) {
     const Status status = outcome.status();
-    if (outcome.ok()) {
-      callback->applied(outcome->index, std::move(outcome->results));
-    } else {
-      callback->failed(status);
-    }
+    callback->report(std::move(outcome));
     done(status);
   });
   refuse(*attempt, *std::move(held), kCancelled);

@@ -84,8 +84,7 @@ void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& pla
     write.callback =
         on_outcome([this, bytes, queue = std::move(write.callback)](Result<Applied> end) {
           queued_bytes_ -= bytes;
-          end.ok() ? queue->applied(end->index, std::move(end->results))
-                   : queue->failed(end.error());
+          queue->report(std::move(end));
         });
   }
   submit(std::move(write));

@@ -15,6 +15,12 @@ constexpr std::chrono::seconds kGiveUpEvery{1};
 
 }  // namespace
 
+void release_file(snapshot::SetAside& set_aside, std::uint64_t file, bool has_pieces,
+                  const Status& outcome) {
+  if (outcome.code() == Code::kUnknown) return;
+  has_pieces && !outcome.ok() ? set_aside.let_go(file) : set_aside.settled(file);
+}
+
 FileSender::FileSender(FileSystem& files, std::string path, const command::Replacement& file,
                        Propose propose)
     : files_(files), path_(std::move(path)), file_(file), propose_(std::move(propose)) {}
@@ -75,8 +81,7 @@ void Replacer::replace(const std::string& path, bool has_other_members,
                        sqlite::CheckDepth depth) {
   if (Status taken = set_aside_.take(path, replacement, depth); !taken.ok())
     return callback->failed(taken);
-  using Way = ReplacementWrite::Way;
-  if (!has_other_members) return put(replacement, Way::kAside, std::move(callback));
+  if (!has_other_members) return put(replacement, /*has_pieces=*/false, std::move(callback));
   // The log carries one file at a time; a second one would cancel the first.
   Status sent(Code::kUnavailable, "another database is being loaded");
   const bool is_alone = !is_sending_.exchange(true);
@@ -86,16 +91,18 @@ void Replacer::replace(const std::string& path, bool has_other_members,
     if (is_alone) is_sending_ = false;
     return callback->failed(sent);
   }
-  put(replacement, Way::kPieces, std::move(callback));
+  put(replacement, /*has_pieces=*/true, std::move(callback));
 }
 
-void Replacer::put(const command::Replacement& replacement, ReplacementWrite::Way way,
+void Replacer::put(const command::Replacement& replacement, bool has_pieces,
                    std::unique_ptr<WriteCallback> callback) {
-  const auto ended = [this, way] {
-    if (way == ReplacementWrite::Way::kPieces) is_sending_ = false;
+  auto ended = [this, has_pieces, file = replacement.file,
+                callback = std::move(callback)](Result<Applied> outcome) {
+    release_file(set_aside_, file, has_pieces, outcome.status());
+    if (has_pieces) is_sending_ = false;
+    callback->report(std::move(outcome));
   };
-  log_.put(replacement, std::make_unique<ReplacementWrite>(set_aside_, replacement, way, ended,
-                                                           std::move(callback)));
+  log_.put(replacement, on_outcome(std::move(ended)));
 }
 
 Status Replacer::send_to_members(const command::Replacement& replacement) {

@@ -7,8 +7,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
@@ -22,48 +20,11 @@
 
 namespace rqlite::replica {
 
-// Reports the outcome of a database replacement to the writer, and releases the file. Threads: as
-// WriteCallback.
-class ReplacementWrite final : public WriteCallback {
- public:
-  // How the members get the file.
-  enum class Way {
-    kAside,   // it is local, and no earlier entry refers to it
-    kPieces,  // through the log: a restart may replay the pieces into the file
-  };
-
-  // `set_aside` must outlive *this. `ended` is called before `callback`.
-  ReplacementWrite(snapshot::SetAside& set_aside, const command::Replacement& replacement, Way way,
-                   std::function<void()> ended, std::unique_ptr<WriteCallback> callback)
-      : set_aside_(set_aside),
-        replacement_(replacement),
-        way_(way),
-        ended_(std::move(ended)),
-        write_(std::move(callback)) {}
-
-  void applied(raft::Index index, std::vector<command::RequestResult> results) override {
-    set_aside_.settled(replacement_.file);
-    ended_();
-    write_->applied(index, std::move(results));
-  }
-  void failed(const Status& why) override {
-    if (why.code() != Code::kUnknown) drop();
-    ended_();
-    write_->failed(why);
-  }
-
- private:
-  void drop() {
-    if (way_ == Way::kPieces) return set_aside_.let_go(replacement_.file);
-    set_aside_.settled(replacement_.file);
-  }
-
-  snapshot::SetAside& set_aside_;
-  const command::Replacement replacement_;
-  const Way way_;
-  const std::function<void()> ended_;
-  const std::unique_ptr<WriteCallback> write_;
-};
+// Releases a file once the entry that should install it has the `outcome`. `has_pieces`: the
+// members got it through the log, so a restart may replay the pieces into it. Otherwise it is
+// local, and no earlier entry refers to it.
+void release_file(snapshot::SetAside& set_aside, std::uint64_t file, bool has_pieces,
+                  const Status& outcome);
 
 // Sends a file to all members through the log, in pieces (incoming_database.h).
 //
@@ -135,7 +96,7 @@ class Replacer {
   void give_up_orphan(const std::optional<snapshot::IncomingFile>& incoming);
 
  private:
-  void put(const command::Replacement& replacement, ReplacementWrite::Way way,
+  void put(const command::Replacement& replacement, bool has_pieces,
            std::unique_ptr<WriteCallback> callback);
   Status send_to_members(const command::Replacement& replacement);
 
