@@ -85,4 +85,6 @@ Status status_of(const Error& error, const std::string& what) {
   return {Code::kFailed, what};
 }
 
+std::string_view error_name(std::uint32_t code) { return sqlite3_errstr(static_cast<int>(code)); }
+
 }  // namespace rqlite::sqlite

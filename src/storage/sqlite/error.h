@@ -1,7 +1,9 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/status.h"
 #include "storage/sqlite/files/entry_vfs.h"
@@ -88,5 +90,8 @@ Error error_of(sqlite3* database, int code, const std::optional<EntryVfs::Troubl
 
 // For the server's own operations, which no client statement can cause to fail.
 Status status_of(const Error& error, const std::string& what);
+
+// SQLite's general text for an extended result code: "constraint failed".
+std::string_view error_name(std::uint32_t code);
 
 }  // namespace rqlite::sqlite

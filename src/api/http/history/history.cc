@@ -18,7 +18,7 @@
 #include "services/history/listing.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/members/cluster_member.h"
-#include "storage/sqlite/error_name.h"
+#include "storage/sqlite/error.h"
 
 namespace rqlite::http {
 
