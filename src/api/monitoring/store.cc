@@ -184,10 +184,8 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
 
 // "<term>-<index>-<when it was taken, in milliseconds since 1970>"
 std::string snapshot_name(const replica::Store::Report& report) {
-  const auto taken =
-      std::chrono::duration_cast<std::chrono::milliseconds>(report.snapshot_at.time_since_epoch());
   return report.snapshot_term.to_string() + "-" + report.snapshot_index.to_string() + "-" +
-         std::to_string(taken.count());
+         std::to_string(unix_milliseconds_of(report.snapshot_at));
 }
 
 JsonTree store_status(replica::Store& store, const DiskUsage& usage) {

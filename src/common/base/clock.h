@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 
 #include "common/base/mutex.h"
 
@@ -14,6 +15,10 @@ using Nanos = std::chrono::nanoseconds;
 // there is none.
 constexpr TimePoint later(TimePoint start, Nanos wait) {
   return wait > Nanos::zero() && start > TimePoint::max() - wait ? TimePoint::max() : start + wait;
+}
+
+constexpr std::int64_t unix_milliseconds_of(WallTime time) {
+  return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
 }
 
 // A source of time. Thread-safe.

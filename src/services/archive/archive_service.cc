@@ -142,7 +142,7 @@ void ArchiveService::publish() {
 }
 
 void ArchiveService::on_copy(std::uint64_t index, const execution::SessionState& session) {
-  copy_ = {index, history::unix_milliseconds_of(clock_.wall_now()), session};
+  copy_ = {index, unix_milliseconds_of(clock_.wall_now()), session};
   apply_time_at_copy_ = deps_.apply_time();
 }
 

@@ -43,7 +43,7 @@ Archiver::Archiver(backup::Encryption encryption, Dependencies dependencies)
 
 Status Archiver::upload() {
   if (const WallTime before = deps_.clock.wall_now(); deps_.database.has_nothing_new()) {
-    unchanged_until_ = history::unix_milliseconds_of(before);
+    unchanged_until_ = unix_milliseconds_of(before);
   }
   const Result<history::Catalog> catalog = prepare();
   if (!catalog.ok()) return catalog.error();

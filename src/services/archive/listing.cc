@@ -51,8 +51,7 @@ Result<Listing> list_archived(const Reader& reader, std::string cluster,
   // Later entries are listed already, or not wanted.
   std::uint64_t through =
       std::min(segments->back().last, filter.from ? filter.from->index : UINT64_MAX);
-  const std::int64_t since =
-      filter.since ? history::unix_milliseconds_of(*filter.since) : INT64_MIN;
+  const std::int64_t since = filter.since ? unix_milliseconds_of(*filter.since) : INT64_MIN;
   std::erase_if(*segments, [&](const Object& each) { return each.after >= through; });
   auto first = segments->begin();
   for (auto each = first; each != segments->end() && each->unix_milliseconds < since; ++each) {

@@ -161,7 +161,7 @@ Goal Goal::of(const history::Target& target) {
   if (const auto* write = std::get_if<history::WriteId>(&target.when)) {
     return {.point = target.is_before ? write->before() : write->after()};
   }
-  const std::int64_t time = history::unix_milliseconds_of(std::get<WallTime>(target.when));
+  const std::int64_t time = unix_milliseconds_of(std::get<WallTime>(target.when));
   return {.unix_milliseconds = target.is_before ? time - 1 : time};
 }
 
@@ -261,7 +261,7 @@ Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
   // A copy of a bucket may have lost the backups' metadata. Then only times tell.
   const bool is_known = !version->cluster.empty();
   const std::int64_t time =
-      history::unix_milliseconds_of(backup::stamp_in(backup, bucket.name()).value_or(WallTime()));
+      unix_milliseconds_of(backup::stamp_in(backup, bucket.name()).value_or(WallTime()));
   for (const std::string& cluster : found.clusters) {
     if (is_known && cluster != version->cluster) continue;
     std::uint64_t next_base = UINT64_MAX;

@@ -243,10 +243,9 @@ Status DirectoryStorage::read(File& content,
 
 Bytes DirectoryStorage::describe(const std::string& name, const Version& version,
                                  const std::string& fingerprint) const {
-  const auto now = std::chrono::floor<std::chrono::milliseconds>(deps_.clock.wall_now());
   JsonMembers members;
   members.add("id", std::to_string(version.index));
-  members.add_json("timestamp", std::to_string(now.time_since_epoch().count()));
+  members.add_json("timestamp", std::to_string(unix_milliseconds_of(deps_.clock.wall_now())));
   members.add("name", path(name));
   members.add_unless_empty("cluster", version.cluster);
   members.add_unless_empty("database", version.database);

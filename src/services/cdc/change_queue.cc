@@ -200,8 +200,7 @@ Status ChangeQueue::append_state() {
 }
 
 Status ChangeQueue::add(const std::vector<replica::EntryChanges>& changes, raft::Index through) {
-  const auto now =
-      std::chrono::duration_cast<std::chrono::milliseconds>(clock_.wall_now().time_since_epoch());
+  const std::int64_t now = unix_milliseconds_of(clock_.wall_now());
   bool any = false;
   {
     MutexLock lock(mutex_);
@@ -218,7 +217,7 @@ Status ChangeQueue::add(const std::vector<replica::EntryChanges>& changes, raft:
         (is_known ? counters_.known : counters_.delivered)++;
         continue;
       }
-      if (!goes_on) unfinished = Unfinished{each.index, 0, now.count(), records.size()};
+      if (!goes_on) unfinished = Unfinished{each.index, 0, now, records.size()};
       append_record(records, Change{each.index, unfinished->unix_milliseconds, each.rows,
                                     each.first_row, each.continues});
       unfinished->next_row = each.first_row + 1;

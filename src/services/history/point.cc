@@ -139,8 +139,4 @@ std::string format_time(std::int64_t unix_milliseconds) {
                      time.subseconds().count());
 }
 
-std::int64_t unix_milliseconds_of(WallTime time) {
-  return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
-}
-
 }  // namespace rqlite::history

@@ -24,15 +24,11 @@ constexpr std::chrono::nanoseconds kConfirmationTimeout = 1s;
 // A backlog keeps the pipeline full, and a batch in flight is in memory three times.
 constexpr std::size_t kBacklogBatchBytes = 128 << 10;
 
-std::int64_t unix_milliseconds(const Clock& clock) {
-  return std::chrono::floor<std::chrono::milliseconds>(clock.wall_now().time_since_epoch()).count();
-}
-
 // The age of a spooled request. The clock may have gone back since.
 Nanos age_of(std::int64_t accepted_ms, const Clock& clock) {
   if (accepted_ms == 0) return {};
   return std::chrono::milliseconds(
-      std::max<std::int64_t>(0, unix_milliseconds(clock) - accepted_ms));
+      std::max<std::int64_t>(0, unix_milliseconds_of(clock.wall_now()) - accepted_ms));
 }
 
 }  // namespace
@@ -86,7 +82,7 @@ Status WriteQueue::has_space(std::size_t bytes, TimePoint now) const {
 }
 
 void WriteQueue::enqueue(Request request, TimePoint now) {
-  if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds(clock_);
+  if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds_of(clock_.wall_now());
   if (is_idle()) backlog_.note_start(now);
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;

@@ -70,11 +70,7 @@ struct Host::Transaction {
         how(first.begin),
         began(clock.now()),
         record({.native = how.native, .script = how.script}, how.session,
-               {std::chrono::duration_cast<std::chrono::milliseconds>(
-                    clock.wall_now().time_since_epoch())
-                    .count(),
-                random_from_system()},
-               first.sender),
+               {unix_milliseconds_of(clock.wall_now()), random_from_system()}, first.sender),
         record_bytes(memory_pool),
         rowids(std::in_place, allocator) {}
 

@@ -25,10 +25,6 @@ using namespace std::chrono_literals;
 // In the year 2255, before 64-bit nanoseconds overflow.
 constexpr std::int64_t kMillisecondsMax = 9'000'000'000'000;
 
-std::int64_t to_milliseconds(WallTime time) {
-  return std::chrono::duration_cast<milliseconds>(time.time_since_epoch()).count();
-}
-
 std::optional<WallTime> parse_time(std::string_view word) {
   std::int64_t number = 0;
   const auto [stop, error] = std::from_chars(word.data(), word.data() + word.size(), number);
@@ -70,8 +66,8 @@ Bytes encode_maintenance(const MaintenanceRecord& record) {
   for (const MaintenanceTask task : kMaintenanceTasks) {
     const std::optional<MaintenanceTimes>& times = record[task];
     if (!times) continue;
-    text += fmt::format("{} {} {}\n", name_of(task), to_milliseconds(times->since),
-                        times->last ? std::to_string(to_milliseconds(*times->last)) : "-");
+    text += fmt::format("{} {} {}\n", name_of(task), unix_milliseconds_of(times->since),
+                        times->last ? std::to_string(unix_milliseconds_of(*times->last)) : "-");
   }
   return text;
 }

@@ -34,9 +34,7 @@ class FakeHistory final : public history::Source {
   }
 
   [[nodiscard]] std::uint64_t last() const { return intervals.back().last; }
-  [[nodiscard]] std::int64_t now() const {
-    return history::unix_milliseconds_of(clock_.wall_now());
-  }
+  [[nodiscard]] std::int64_t now() const { return unix_milliseconds_of(clock_.wall_now()); }
   void skip() { intervals.back().last++; }
   void write(const std::string& text, bool is_void = false) {
     clock_.advance(1s);

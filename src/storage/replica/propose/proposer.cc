@@ -61,9 +61,7 @@ command::Header Proposer::make_header() {
   command::Header header;
   header.level = view_.level();
   header.foreign_keys = foreign_keys_ && command::entries_set_foreign_keys(header.level);
-  header.unix_milliseconds =
-      std::chrono::duration_cast<std::chrono::milliseconds>(clock_.wall_now().time_since_epoch())
-          .count();
+  header.unix_milliseconds = unix_milliseconds_of(clock_.wall_now());
   {
     MutexLock lock(mutex_);
     header.seed = seeds_.next();
