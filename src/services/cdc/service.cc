@@ -1,5 +1,6 @@
 #include "services/cdc/service.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/log.h"
@@ -35,7 +36,7 @@ void Service::stop() {
     if (stopping_) return;
     stopping_ = true;
   }
-  changed_.notify_all();
+  pause_.stop();
   receiver_->cancel();
   thread_.join();
   std::vector<Question> unanswered;
@@ -46,20 +47,12 @@ void Service::stop() {
   for (const Question& each : unanswered) each.then(Status(Code::kUnavailable, "the node stops"));
 }
 
-void Service::wake() {
-  {
-    MutexLock lock(mutex_);
-    woken_ = true;
-  }
-  changed_.notify_all();
-}
-
 void Service::on_added() {
   {
     MutexLock lock(mutex_);
     if (!leads_ || !transmitter_ || queue_->length() < transmitter_->wakes_at()) return;
   }
-  wake();
+  pause_.wake();
 }
 
 void Service::set_leads(bool leads) {
@@ -77,7 +70,7 @@ void Service::set_leads(bool leads) {
         "leadership changed, this node (ID:{}) no longer leader, pausing CDC transmission",
         options_.node_id);
   }
-  wake();
+  pause_.wake();
 }
 
 void Service::set_cluster_id(const std::string& id) {
@@ -90,13 +83,13 @@ void Service::voters_changed() {
     MutexLock lock(mutex_);
     voters_changed_ = true;
   }
-  wake();
+  pause_.wake();
 }
 
 void Service::note(const OtherMembers::Progress& progress) {
   queue_->deliver(progress.delivered);
   queue_->settle(progress.settled);
-  wake();
+  pause_.wake();
 }
 
 void Service::ask(const Position& sent, bool knows_parts, Then then) {
@@ -107,7 +100,7 @@ void Service::ask(const Position& sent, bool knows_parts, Then then) {
     if (!is_late) questions_.push_back({sent, knows_parts, std::move(then)});
   }
   if (is_late) return then(Status(Code::kUnavailable, "the node stops"));
-  wake();
+  pause_.wake();
 }
 
 void Service::run() {
@@ -117,7 +110,6 @@ void Service::run() {
     {
       MutexLock lock(mutex_);
       if (stopping_) return;
-      woken_ = false;
       questions.swap(questions_);
       leads = leads_;
       transmitter_->set_cluster_id(cluster_id_);
@@ -127,10 +119,8 @@ void Service::run() {
       each.then(queue_->missed_after(each.sent, each.knows_parts));
     }
     const TimePoint next = transmitter_->run(leads);
-    MutexLock lock(mutex_);
-    while (!woken_ && !stopping_ && clock_.now() < next) {
-      clock_.wait_until(changed_, mutex_, next);
-    }
+    const TimePoint now = clock_.now();
+    if (!pause_.sleep(std::max(next, now) - now)) return;
   }
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
+#include "common/base/pause.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
 #include "common/curl/client.h"
@@ -86,18 +87,16 @@ class Service {
   Service(Options options, const Clock& clock);
 
   void run() EXCLUDES(mutex_);
-  void wake() EXCLUDES(mutex_);
   void on_added() EXCLUDES(mutex_);
 
   const Options options_;
   const Clock& clock_;
+  Pause pause_{clock_};
   std::unique_ptr<Receiver> receiver_;
   std::unique_ptr<ChangeQueue> queue_;
   std::unique_ptr<Transmitter> transmitter_;  // set by start(), used by the thread
 
   Mutex mutex_;
-  CondVar changed_;  // woken_ or stopping_ was set
-  bool woken_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool leads_ GUARDED_BY(mutex_) = false;
   bool voters_changed_ GUARDED_BY(mutex_) = false;
