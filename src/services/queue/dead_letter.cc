@@ -100,11 +100,7 @@ Bytes part_of(command::RequestReader reader, BytesView key, command::UserView us
     builder.set_user(user);
     for (std::size_t result = 0; reader.next();) {
       if (!keeps.empty() && (reader.sql().empty() || !keeps[result++])) continue;
-      builder.begin_statement(reader.sql());
-      for (const command::Parameter& each : reader.parameters()) {
-        if (!each.name.empty()) builder.add_name(each.name);
-        builder.add_value(each.value);
-      }
+      command::copy_statement(reader, builder);
     }
   }
   return encoded;

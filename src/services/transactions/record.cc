@@ -1,23 +1,11 @@
 #include "services/transactions/record.h"
 
 namespace rqlite::transactions {
-namespace {
-
-void copy_statement(const command::RequestReader& from, const command::Trace& trace,
-                    command::RequestBuilder& to) {
-  to.begin_statement(from.sql());
-  for (const command::Parameter& parameter : from.parameters()) {
-    if (!parameter.name.empty()) to.add_name(parameter.name);
-    to.add_value(parameter.value);
-  }
-  to.add_trace(trace);
-}
-
-}  // namespace
 
 void Record::add(const command::RequestReader& reader, const command::Trace& trace) {
   command::RequestBuilder request(statements_, flags());
-  copy_statement(reader, trace, request);
+  command::copy_statement(reader, request);
+  request.add_trace(trace);
   size_++;
   only_reads_ = only_reads_ && trace.only_reads;
 }
@@ -36,7 +24,8 @@ Bytes Record::to_request(BytesView key) const {
     request.set_moment(moment_);
     if (steps_) request.set_branch_steps(*steps_);
     any([&request](const command::RequestReader& statement) {
-      copy_statement(statement, statement.trace(), request);
+      command::copy_statement(statement, request);
+      request.add_trace(statement.trace());
       return false;
     });
   }

@@ -571,4 +571,12 @@ bool RequestReader::next_text() {
   }
 }
 
+void copy_statement(const RequestReader& from, RequestBuilder& to) {
+  to.begin_statement(from.sql());
+  for (const Parameter& each : from.parameters()) {
+    if (!each.name.empty()) to.add_name(each.name);
+    to.add_value(each.value);
+  }
+}
+
 }  // namespace rqlite::command

@@ -250,4 +250,7 @@ class RequestReader {
   Trace trace_;
 };
 
+// Begins a statement in `to` with the text and the parameters of the current one of `from`.
+void copy_statement(const RequestReader& from, RequestBuilder& to);
+
 }  // namespace rqlite::command
