@@ -46,8 +46,11 @@ std::string row_json(State& state, const Change& change, Row key) {
   const std::optional<Columns> by = table->find(change.table, change.key().columns);
   if (!by) return "";
   const Columns columns = table->visible();
-  Cursor row = state.query(
-      select_by(*table, {*by, change.key().collations}, listed(named("t", *table, columns))));
+  const std::string has_key =
+      lookup(named("t", *table, *by), placeholders(by->size()), {*by, change.key().collations});
+  Cursor row =
+      state.query(fmt::format("SELECT {} FROM {} t WHERE {}", listed(named("t", *table, columns)),
+                              in_main(table->name), has_key));
   if (!row.run(key)) return "";
   JsonMembers json;
   const std::size_t bytes_max = std::min(kShownValueBytes, kShownRowBytes / columns.size());

@@ -75,9 +75,4 @@ std::string index_of_staged_rows(const std::string& staging_table, const Key& ke
                      sql::quoted_name(staging_table), listed(terms));
 }
 
-std::string select_by(const Table& table, const Key& key, const std::string& result) {
-  return fmt::format("SELECT {} FROM {} t WHERE {}", result, in_main(table.name),
-                     lookup(named("t", table, key.columns), placeholders(key.columns.size()), key));
-}
-
 }  // namespace rqlite::undo

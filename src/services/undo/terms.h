@@ -38,7 +38,4 @@ std::string identical(const Terms& a, const Terms& b, const Table& table, const 
 // Creates the index by which lookup() finds staged rows, unless it exists.
 std::string index_of_staged_rows(const std::string& staging_table, const Key& key);
 
-// Selects `result` from the row `t` of `table` that has the parameters in `key`.
-std::string select_by(const Table& table, const Key& key, const std::string& result);
-
 }  // namespace rqlite::undo
