@@ -27,21 +27,18 @@ LiveStore::LiveStore(replica::Store& store, command::User user, history::Service
       clock_(clock),
       term_start_(store.view().term_start()) {}
 
-template <typename Value, typename Begin>
-std::optional<Result<Value>> LiveStore::await(Begin begin, TimePoint deadline) {
-  return history::await_value<Result<Value>>(progress_, clock_, std::move(begin), deadline);
-}
-
 Status LiveStore::begin_writing() {
   RETURN_IF_ERROR(progress_.update("waiting for earlier writes", 0, 0));
-  const auto applied = await<replica::Applied>(
+  const auto applied = history::await_value<Result<replica::Applied>>(
+      progress_, clock_,
       [this](auto then) { store_.database().write({}, replica::on_outcome(then)); });
   return applied ? status_of_preparation(applied->status()) : progress_.check();
 }
 
 Status LiveStore::hold_writes() {
-  auto hold = await<replica::WriteGate::Hold>(
-      [this](auto then) { store_.database().hold_writes(then); }, clock_.now() + kHoldTimeout);
+  auto hold = history::await_value<Result<replica::WriteGate::Hold>>(
+      progress_, clock_, [this](auto then) { store_.database().hold_writes(then); },
+      clock_.now() + kHoldTimeout);
   if (!hold) {
     RETURN_IF_ERROR(progress_.check());
     return {Code::kUnavailable, "earlier writes take too long"};
@@ -51,8 +48,8 @@ Status LiveStore::hold_writes() {
 }
 
 Status LiveStore::open_reader() {
-  auto taken = await<execution::ReaderPool::Reader>(
-      [this](auto then) { store_.database().on_reader(then); });
+  auto taken = history::await_value<Result<execution::ReaderPool::Reader>>(
+      progress_, clock_, [this](auto then) { store_.database().on_reader(then); });
   RETURN_IF_ERROR(taken ? taken->status() : progress_.check());
   reader_.emplace(**std::move(taken));
   // After a setting that is prepared like a client's, the pool closes the connection, which deletes
@@ -87,9 +84,11 @@ Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements)
   RETURN_IF_ERROR(progress_.check());
   if (store_.view().term_start() != term_start_)
     return Status(Code::kUnavailable, "the leader has changed");
-  const auto applied = await<replica::Applied>([&](auto then) {
-    store_.database().write_first(encode(statements), std::move(hold_), replica::on_outcome(then));
-  });
+  const auto applied =
+      history::await_value<Result<replica::Applied>>(progress_, clock_, [&](auto then) {
+        store_.database().write_first(encode(statements), std::move(hold_),
+                                      replica::on_outcome(then));
+      });
   if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
   if (!applied->ok()) {
     const Status& why = applied->error();

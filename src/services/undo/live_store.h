@@ -42,9 +42,6 @@ class LiveStore final : public Live {
   void clean_up(const std::vector<Statement>& statements) override;
 
  private:
-  // Calls `begin` with a callback, and waits for its value. Nullopt: cancelled, or too late.
-  template <typename Value, typename Begin>
-  std::optional<Result<Value>> await(Begin begin, TimePoint deadline = TimePoint::max());
   [[nodiscard]] Bytes encode(const std::vector<Statement>& statements) const;
 
   replica::Store& store_;
