@@ -41,9 +41,9 @@ Result<std::int64_t> last_change_after(const Bucket& bucket, const Object& base,
 
 Status put_link(const Bucket& bucket, const Link& link) {
   const std::string path = bucket.root() + name_of(bucket, link);
-  const Status status = bucket.storage().put_object(
-      path, "The name of this object says which state a cluster continues.\n");
-  return status.ok() ? status : status.with_context("cannot store " + path);
+  return bucket.storage()
+      .put_object(path, "The name of this object says which state a cluster continues.\n")
+      .with_context("cannot store " + path);
 }
 
 Status remove_link(const Bucket& bucket, const Link& link) {

@@ -166,9 +166,9 @@ Result<std::vector<Bucket::Pointer>> Bucket::pointers(WallTime from) const {
 Status Bucket::put_pointer(const Object& base) const {
   const std::string path =
       fmt::format("{}{}{:010}-{}", root_, pointer_prefix_, base.stamp, base.cluster);
-  const Status status =
-      storage_.put_object(path, "The name of this object says which folder describes a backup.\n");
-  return status.ok() ? status : status.with_context("cannot store " + path);
+  return storage_
+      .put_object(path, "The name of this object says which folder describes a backup.\n")
+      .with_context("cannot store " + path);
 }
 
 Result<std::vector<Object>> Bucket::list(const std::string& cluster,
@@ -205,8 +205,8 @@ Result<std::int64_t> Bucket::last_change_in(const std::vector<Object>& segments,
 
 Status Bucket::put(Object& object, BytesView stored) const {
   object.checksum = object.checksum_with(stored);
-  const Status status = storage_.put_object(path_of(object), stored);
-  return status.ok() ? status : status.with_context("cannot store " + path_of(object));
+  return storage_.put_object(path_of(object), stored)
+      .with_context("cannot store " + path_of(object));
 }
 
 Result<Bytes> Bucket::get(const Object& object) const {

@@ -74,8 +74,7 @@ Result<curl::Response> GcsStorage::exchange(curl::Request request) {
 Result<curl::Response> GcsStorage::send(curl::Request request) {
   Result<curl::Response> response = exchange(std::move(request));
   if (!response.ok()) return response;
-  const Status status = check_status(*response, error_message(response->body));
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(check_status(*response, error_message(response->body)));
   return response;
 }
 

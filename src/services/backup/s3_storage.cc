@@ -154,8 +154,7 @@ Result<curl::Response> S3Storage::exchange_as(const AwsKeys& keys, curl::Request
 Result<curl::Response> S3Storage::send(curl::Request request) {
   Result<curl::Response> response = exchange(std::move(request));
   if (!response.ok()) return response;
-  const Status status = outcome_of(*response);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(outcome_of(*response));
   return response;
 }
 
