@@ -285,7 +285,7 @@ std::uint64_t microseconds(std::chrono::nanoseconds time) {
 }
 
 Counts counts_of_store(const replica::Store::Report& report, bool recovers) {
-  const snapshot::Snapshotter::Counters& snapshots = *report.snapshots;
+  const snapshot::SnapshotCounters& snapshots = *report.snapshots;
   const std::chrono::nanoseconds took(snapshots.last_took_ns);
   Counts counts = {
       {"leader_changes_observed", report.cluster.leader_changes},
@@ -321,7 +321,7 @@ Counts counts_of_store(const replica::Store::Report& report, bool recovers) {
 }
 
 Counts counts_of_database(const replica::Store::Report& report) {
-  const snapshot::Snapshotter::Counters& snapshots = *report.snapshots;
+  const snapshot::SnapshotCounters& snapshots = *report.snapshots;
   const auto sum = [&](std::uint64_t execution::DatabaseCounts::* count) {
     return report.wrote.*count + report.reads.ran.*count;
   };
@@ -416,7 +416,7 @@ void add_disk_metrics(MetricsText& text, const DiskUsage& disk) {
 
 void add_store_counts(CounterMaps& maps, replica::Store& store) {
   const replica::Store::Report report = store.report();
-  const snapshot::Snapshotter::Counters& snapshots = *report.snapshots;
+  const snapshot::SnapshotCounters& snapshots = *report.snapshots;
   put(maps["store"], counts_of_store(report, store.options().recovery.has_value()));
   put(maps["db"], counts_of_database(report));
   put(maps["snapshot"],

@@ -41,7 +41,7 @@ SegmentLog::SegmentLog(FileSystem& files, Executor& executor, Options options)
 
 Result<std::unique_ptr<SegmentLog>> SegmentLog::open(FileSystem& files, Executor& executor,
                                                      Options options, const Snapshot& snapshot,
-                                                     Replay& to, Recovered& recovered) {
+                                                     LogReplay& to, RecoveredLog& recovered) {
   options.first_segment_bytes = std::min(options.first_segment_bytes, options.segment_bytes);
   CHECK(options.first_segment_bytes >= kSegmentHeaderBytes + kOverheadBytes + kStateReserveBytes);
   std::unique_ptr<SegmentLog> log(new SegmentLog(files, executor, std::move(options)));
@@ -51,17 +51,17 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(FileSystem& files, Executor
 
 Status SegmentLog::make(FileSystem& files, Executor& executor, const Options& options) {
   // There is nothing to replay.
-  class Nothing final : public Replay {
+  class Nothing final : public LogReplay {
    public:
     void entry(const EntryView&) override { CHECK(false); }
     void restart() override {}
   };
   Nothing nothing;
-  Recovered recovered;
+  RecoveredLog recovered;
   return open(files, executor, options, Snapshot(), nothing, recovered).status();
 }
 
-Status SegmentLog::recover(const Snapshot& snapshot, Replay& to, Recovered& recovered) {
+Status SegmentLog::recover(const Snapshot& snapshot, LogReplay& to, RecoveredLog& recovered) {
   LogRecovery recovery(files_, options_.directory, snapshot, to);
   RETURN_IF_ERROR(recovery.run());
   for (const std::string& path : recovery.leftovers()) RETURN_IF_ERROR(files_.remove(path));

@@ -33,9 +33,6 @@ class SegmentLog final : public Log {
     std::size_t recycled_max = 2;
   };
 
-  using Recovered = RecoveredLog;
-  using Replay = LogReplay;
-
   // Makes an empty log, durably, for a founding member. Call it before writing anything that says
   // that the member has a log.
   static Status make(FileSystem& files, Executor& executor, const Options& options);
@@ -46,7 +43,7 @@ class SegmentLog final : public Log {
   // outlive the log.
   static Result<std::unique_ptr<SegmentLog>> open(FileSystem& files, Executor& executor,
                                                   Options options, const Snapshot& snapshot,
-                                                  Replay& to, Recovered& recovered);
+                                                  LogReplay& to, RecoveredLog& recovered);
 
   Status reserve(std::size_t entries, std::size_t bytes) override;
   bool has_room() override;
@@ -63,7 +60,7 @@ class SegmentLog final : public Log {
  private:
   SegmentLog(FileSystem& files, Executor& executor, Options options);
 
-  Status recover(const Snapshot& snapshot, Replay& to, Recovered& recovered);
+  Status recover(const Snapshot& snapshot, LogReplay& to, RecoveredLog& recovered);
   // Keeps the first empty segment as the spare, and removes the rest.
   Status keep_spare(std::deque<Segment> empty);
   // The size of the segment after the last one, unless an append needs more, or the disk has less.

@@ -54,7 +54,7 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
   core.log_level = with.log_level;
   raft::Core::Builder builder(core, snapshot);
   LastWriteBefore last_write(record.index, builder);
-  raft::SegmentLog::Recovered recovered;
+  raft::RecoveredLog recovered;
   Result<std::unique_ptr<raft::SegmentLog>> log = raft::SegmentLog::open(
       files, made->segment_maker_,
       {.directory = with.log_directory, .segment_bytes = with.log_segment_bytes}, snapshot,

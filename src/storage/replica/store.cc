@@ -47,7 +47,7 @@ Store::Report Store::report() {
   // The driver publishes its status at the end of a round, whose entries may be applied earlier.
   report.raft.commit = std::max(report.raft.commit, report.applied);
   report.raft.last = std::max(report.raft.last, report.applied);
-  const snapshot::Snapshotter::Counters& counters = snapshotter_->counters();
+  const snapshot::SnapshotCounters& counters = snapshotter_->counters();
   report.snapshots_taken = counters.taken;
   report.snapshots_blocked = counters.blocked;
   report.longest_snapshot_hold = std::chrono::nanoseconds(counters.longest_hold_ns);
@@ -83,7 +83,7 @@ void Store::on_snapshot(const snapshot::SnapshotRecord& record, bool replaced) {
   directory_->on_snapshot(record, replaced);
 }
 
-void Store::on_members(const snapshot::Snapshotter::Applied& applied) {
+void Store::on_members(const snapshot::AppliedState& applied) {
   const Membership membership(applied.state.members, applied.conf_state);
   view_.set_restored(applied.state.restored);
   view_.set_awaits_backup(applied.state.awaits_backup);

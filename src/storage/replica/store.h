@@ -80,7 +80,7 @@ class Store final : private Applier::Listener, private Proposer::Log {
     std::size_t read_connections_max = 256;
     MemoryBudget* budget = nullptr;  // for reads of large values; null: no limit
     execution::SlowLog slow_log = {};
-    snapshot::Snapshotter::Options snapshots;
+    snapshot::SnapshotOptions snapshots;
     Maintenance::Options maintenance;
     Consensus::Options consensus;  // except for what the store fills in
     // The operator's settings, shown in the status; 0: the default.
@@ -202,9 +202,9 @@ class Store final : private Applier::Listener, private Proposer::Log {
     std::uint64_t snapshots_taken;
     std::uint64_t snapshots_blocked;
     std::chrono::nanoseconds longest_snapshot_hold;
-    const snapshot::Snapshotter::Counters* snapshots;  // lives as long as the store
-    execution::DatabaseCounts wrote;                   // `reads` has what only read
-    std::vector<TopList::Entry> most_written;          // tables, with their rows
+    const snapshot::SnapshotCounters* snapshots;  // lives as long as the store
+    execution::DatabaseCounts wrote;              // `reads` has what only read
+    std::vector<TopList::Entry> most_written;     // tables, with their rows
     execution::ReaderPool::Counts readers;
     // PRAGMA values of the writing connection, sorted by name.
     std::vector<std::pair<std::string, std::string>> writer_settings;
@@ -260,7 +260,7 @@ class Store final : private Applier::Listener, private Proposer::Log {
   [[nodiscard]] bool has_parts() EXCLUDES(mutex_);
 
   // What one part reports, and others must hear.
-  void on_members(const snapshot::Snapshotter::Applied& applied);
+  void on_members(const snapshot::AppliedState& applied);
   void on_snapshot(const snapshot::SnapshotRecord& record, bool replaced);
   void on_handover(raft::RaftId to);
   void on_applied(raft::Index index) override;

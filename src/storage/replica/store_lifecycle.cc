@@ -161,21 +161,21 @@ Status Store::open_snapshotter(const snapshot::SnapshotRecord& record) {
 void Store::start_applying(const snapshot::SnapshotRecord& record) {
   machine_ = std::make_unique<Machine>(
       *writer_, *snapshotter_, set_aside_, applied_, outcomes_, record, raft_id_,
-      Machine::Options{
-          .level_max = options_.level_max,
-          .on_other_level = options_.on_other_level,
-          .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
-          .on_batch =
-              [this] {
-                writer_foreign_keys_ = writer_->foreign_keys();
-                readers_->set_foreign_keys(writer_foreign_keys_);
-                readers_->set_schema_generation(writer_->schema_generation());
-              },
-          .on_scrub_step = [this](
-                               raft::Index at,
-                               const command::ScrubStep& step) { scrub_reader_->begin(at, step); },
-          .changes = options_.changes,
-          .measure = [this] { return measure(); }});
+      Machine::Options{.level_max = options_.level_max,
+                       .on_other_level = options_.on_other_level,
+                       .on_members = [this](const snapshot::AppliedState& now) { on_members(now); },
+                       .on_batch =
+                           [this] {
+                             writer_foreign_keys_ = writer_->foreign_keys();
+                             readers_->set_foreign_keys(writer_foreign_keys_);
+                             readers_->set_schema_generation(writer_->schema_generation());
+                           },
+                       .on_scrub_step =
+                           [this](raft::Index at, const command::ScrubStep& step) {
+                             scrub_reader_->begin(at, step);
+                           },
+                       .changes = options_.changes,
+                       .measure = [this] { return measure(); }});
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));

@@ -18,8 +18,8 @@ constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
 
 }  // namespace
 
-Snapshotter::Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options options,
-                         SnapshotRecord last, const char* base_vfs)
+Snapshotter::Snapshotter(SnapshotDependencies deps, const DatabaseFiles& paths,
+                         SnapshotOptions options, SnapshotRecord last, const char* base_vfs)
     : deps_(std::move(deps)),
       paths_(paths),
       options_(options),
@@ -37,8 +37,9 @@ Snapshotter::~Snapshotter() {
   if (deps_.observer != nullptr) deps_.observer->on_close();
 }
 
-Result<std::unique_ptr<Snapshotter>> Snapshotter::open(Dependencies deps,
-                                                       const DatabaseFiles& paths, Options options,
+Result<std::unique_ptr<Snapshotter>> Snapshotter::open(SnapshotDependencies deps,
+                                                       const DatabaseFiles& paths,
+                                                       SnapshotOptions options,
                                                        const SnapshotRecord& last,
                                                        const char* base_vfs) {
   std::unique_ptr<Snapshotter> made(
@@ -59,7 +60,7 @@ void Snapshotter::request(Callback done) {
   deps_.wake();
 }
 
-Status Snapshotter::take_now(const Applied& applied) {
+Status Snapshotter::take_now(const AppliedState& applied) {
   if (applied.index == last().index) return {};
   if (readers_.is_read()) return {Code::kUnavailable, "snapshot: the last one is still being read"};
   abandon();
@@ -70,7 +71,7 @@ Status Snapshotter::take_now(const Applied& applied) {
   return status;
 }
 
-Status Snapshotter::keep_within(std::uint64_t bytes, const Applied& applied) {
+Status Snapshotter::keep_within(std::uint64_t bytes, const AppliedState& applied) {
   const bool exceeds = backlog(applied).wal_bytes > bytes || schedule_.log_bytes() > bytes;
   if (!exceeds || phase_ == Phase::kRelocating) return {};
   job_.wait();
@@ -84,13 +85,13 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   return checkpointer_.take_view(index, 2 * schedule_.grown_wal_bytes());
 }
 
-Status Snapshotter::poll(const Applied& applied) {
+Status Snapshotter::poll(const AppliedState& applied) {
   RETURN_IF_ERROR(is_idle() ? poll_idle(applied) : poll_job(applied));
   pace_writes();
   return {};
 }
 
-Status Snapshotter::poll_idle(const Applied& applied) {
+Status Snapshotter::poll_idle(const AppliedState& applied) {
   take_requests();
   readers_.take_requests();
   if (applied.index == last().index && !answering_.empty()) {
@@ -122,19 +123,19 @@ void Snapshotter::answer(const Outcome& outcome) {
   for (const Callback& each : std::exchange(answering_, {})) each(outcome);
 }
 
-Schedule::Backlog Snapshotter::backlog(const Applied& applied) const {
+Schedule::Backlog Snapshotter::backlog(const AppliedState& applied) const {
   return {.entries = applied.index.value() - last().index.value(),
           .wal_bytes = checkpointer_.wal_has_news() ? wal_bytes_now() : 0,
           .is_requested = !answering_.empty() || readers_.has_waiting()};
 }
 
-bool Snapshotter::is_wanted(const Applied& applied) const {
+bool Snapshotter::is_wanted(const AppliedState& applied) const {
   Schedule::Backlog waiting = backlog(applied);
   waiting.is_requested |= empties_wal_;
   return schedule_.wants_snapshot(deps_.clock.now(), waiting);
 }
 
-void Snapshotter::tidy_up(const Applied& applied) {
+void Snapshotter::tidy_up(const AppliedState& applied) {
   if (schedule_.advance(deps_.clock.now())) {
     readers_.end_copies_if_full();
     checkpointer_.close_replaced_files();
@@ -146,7 +147,7 @@ void Snapshotter::tidy_up(const Applied& applied) {
   schedule_.wake_by(checkpointer_.shrink_wal());
 }
 
-Status Snapshotter::poll_job(const Applied& applied) {
+Status Snapshotter::poll_job(const AppliedState& applied) {
   const std::optional<Status> result = job_.take_result();
   if (result && !result->ok()) {
     if (phase_ == Phase::kRelocating) return give_up_relocation(*result);
@@ -165,7 +166,7 @@ Status Snapshotter::poll_job(const Applied& applied) {
   return {};
 }
 
-Status Snapshotter::begin(const Applied& applied) {
+Status Snapshotter::begin(const AppliedState& applied) {
   if (Status status = checkpointer_.renew_guard(); !status.ok()) return give_up(status);
   schedule_.note_begun();
   // Writes must not take the space that the checkpoint needs.
@@ -208,7 +209,7 @@ void Snapshotter::copy() {
   job_.start(deps_.helper, [this] { return checkpointer_.copy_in_pieces(intent_); });
 }
 
-Status Snapshotter::finish(const Applied& applied) {
+Status Snapshotter::finish(const AppliedState& applied) {
   const TimePoint start = deps_.clock.now();
   const Status status = move_all(applied);
   if (!status.ok()) {
@@ -219,7 +220,7 @@ Status Snapshotter::finish(const Applied& applied) {
   return {};
 }
 
-Status Snapshotter::move_all(const Applied& applied) {
+Status Snapshotter::move_all(const AppliedState& applied) {
   if (checkpointer_.wal_has_news()) {
     RETURN_IF_ERROR(records_.prepare_intent(applied, intent_));
     RETURN_IF_ERROR(checkpointer_.sync_wal());

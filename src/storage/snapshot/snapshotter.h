@@ -74,11 +74,6 @@ namespace rqlite::snapshot {
 // a full disk or readers in the way is final.
 class Snapshotter {
  public:
-  using Options = SnapshotOptions;
-  using Dependencies = SnapshotDependencies;
-  using Counters = SnapshotCounters;
-  using Applied = AppliedState;
-
   // The outcome of a requested snapshot: ok, kUnavailable (because of readers), kDiskFull, or
   // `nothing_new`.
   struct Outcome {
@@ -88,15 +83,17 @@ class Snapshotter {
   using Callback = std::function<void(const Outcome&)>;
 
   // `paths` must outlive *this.
-  static Result<std::unique_ptr<Snapshotter>> open(Dependencies deps, const DatabaseFiles& paths,
-                                                   Options options, const SnapshotRecord& last,
+  static Result<std::unique_ptr<Snapshotter>> open(SnapshotDependencies deps,
+                                                   const DatabaseFiles& paths,
+                                                   SnapshotOptions options,
+                                                   const SnapshotRecord& last,
                                                    const char* base_vfs);
   ~Snapshotter();
 
   // Call both between two apply rounds: the first counts the bytes that the round added to the
   // log and its time, the second does what is due.
   void note_applied(std::size_t bytes, Nanos took) { schedule_.note_applied(bytes, took); }
-  Status poll(const Applied& applied);
+  Status poll(const AppliedState& applied);
   // When to call poll() again if nothing is applied. While the helper works there is no such time:
   // the helper wakes the apply thread when it is done.
   [[nodiscard]] TimePoint due() const { return is_idle() ? schedule_.due() : TimePoint::max(); }
@@ -121,16 +118,16 @@ class Snapshotter {
 
   // Takes a snapshot of exactly `applied` now, while writes wait. kUnavailable and kDiskFull: may
   // be retried. Any other error is final.
-  Status take_now(const Applied& applied);
+  Status take_now(const AppliedState& applied);
   // If the WAL or the entries since the last snapshot exceed `bytes`, takes a snapshot now, while
   // writes wait, so that their space is used again. Does nothing if that is not possible at the
   // moment. Errors are final.
-  Status keep_within(std::uint64_t bytes, const Applied& applied);
+  Status keep_within(std::uint64_t bytes, const AppliedState& applied);
 
   // Replaces the database with the file that was set aside, which is at once a snapshot. `applied`
   // is the state including the entry that asks for this. Readers keep their views of the old
   // database. kDiskFull: nothing has changed, may be retried. Any other error is final.
-  Status replace_database(const Applied& applied, const command::Replacement& replacement);
+  Status replace_database(const AppliedState& applied, const command::Replacement& replacement);
 
   // Installs another member's snapshot: replaces the database and the outcomes of requests. Readers
   // keep their views of the old database. Any error is final: the state in memory may then be a mix
@@ -149,7 +146,7 @@ class Snapshotter {
   [[nodiscard]] bool is_idle() const { return phase_ == Phase::kIdle; }
 
   // For status, from any thread.
-  [[nodiscard]] const Counters& counters() const { return counters_; }
+  [[nodiscard]] const SnapshotCounters& counters() const { return counters_; }
 
  private:
   enum class Phase { kIdle, kSavingOutcomes, kSyncingWal, kCopying, kRelocating };
@@ -165,27 +162,27 @@ class Snapshotter {
     Pace pace = {};
   };
 
-  Snapshotter(Dependencies deps, const DatabaseFiles& paths, Options options, SnapshotRecord last,
-              const char* base_vfs);
+  Snapshotter(SnapshotDependencies deps, const DatabaseFiles& paths, SnapshotOptions options,
+              SnapshotRecord last, const char* base_vfs);
 
   // Between snapshots.
-  Status poll_idle(const Applied& applied);
+  Status poll_idle(const AppliedState& applied);
   void take_requests() EXCLUDES(mutex_);
   void answer(const Outcome& outcome);
-  [[nodiscard]] Schedule::Backlog backlog(const Applied& applied) const;
-  [[nodiscard]] bool is_wanted(const Applied& applied) const;
+  [[nodiscard]] Schedule::Backlog backlog(const AppliedState& applied) const;
+  [[nodiscard]] bool is_wanted(const AppliedState& applied) const;
   // Closes and frees what is no longer used, and moves slow readers off the main file.
-  void tidy_up(const Applied& applied);
+  void tidy_up(const AppliedState& applied);
 
   // Enters the next phase if the job of this one has ended.
-  Status poll_job(const Applied& applied);
-  Status begin(const Applied& applied);
+  Status poll_job(const AppliedState& applied);
+  Status begin(const AppliedState& applied);
   void copy();
-  Status finish(const Applied& applied);
+  Status finish(const AppliedState& applied);
   // A snapshot is complete, for which the writer was blocked since `start`.
   void note_taken(TimePoint start);
   // Writer blocked: syncs the current WAL, copies it into the main file and syncs that.
-  Status move_all(const Applied& applied);
+  Status move_all(const AppliedState& applied);
   // Ends this attempt; the next comes later. Returns `why` unless it is a temporary error.
   Status give_up(const Status& why);
   // Ends the snapshot in progress, which is no longer of use. Waits for its job.
@@ -200,7 +197,7 @@ class Snapshotter {
 
   // snapshotter_new_files.cc has the snapshots that put another file in the main file's place.
   Status begin_relocation();
-  Status finish_relocation(const Applied& applied);
+  Status finish_relocation(const AppliedState& applied);
   Status give_up_relocation(const Status& why);
   // Checks that the file set aside is there and complete.
   Status check_set_aside(const command::Replacement& file);
@@ -211,11 +208,11 @@ class Snapshotter {
   Status adopt(SnapshotRecord record, bool replaced);
 
   // Constant after construction.
-  const Dependencies deps_;
+  const SnapshotDependencies deps_;
   const DatabaseFiles& paths_;
-  const Options options_;
+  const SnapshotOptions options_;
 
-  Counters counters_;
+  SnapshotCounters counters_;
 
   // Used on the apply thread, and by job_ as each class describes.
   MainFileReaders readers_;

@@ -12,7 +12,7 @@
 
 namespace rqlite::snapshot {
 
-Status Snapshotter::replace_database(const Applied& applied,
+Status Snapshotter::replace_database(const AppliedState& applied,
                                      const command::Replacement& replacement) {
   RETURN_IF_ERROR(check_set_aside(replacement));
   abandon();
@@ -45,7 +45,7 @@ Status Snapshotter::begin_relocation() {
   return {};
 }
 
-Status Snapshotter::finish_relocation(const Applied& applied) {
+Status Snapshotter::finish_relocation(const AppliedState& applied) {
   const TimePoint start = deps_.clock.now();
   SnapshotRecord record;
   const Result<command::Replacement> file = relocation_.finish(records_, applied, record);

@@ -106,7 +106,7 @@ class MachineOnDisk {
  public:
   struct Options {
     bool foreign_keys = false;
-    snapshot::Snapshotter::Options snapshots = {};
+    snapshot::SnapshotOptions snapshots = {};
     std::size_t group_max = execution::GroupApply::kGroupMax;
     bool reconnects = false;
     std::uint32_t level_max = command::kLevelMax;

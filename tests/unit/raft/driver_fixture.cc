@@ -106,7 +106,7 @@ Status DriverFixture::start() {
   }
   Core::Builder builder(core_options, snapshot);
   ToBuilder replay(builder);
-  SegmentLog::Recovered recovered;
+  RecoveredLog recovered;
   Result<std::unique_ptr<SegmentLog>> opened =
       SegmentLog::open(files, executor, log_options, snapshot, replay, recovered);
   if (!opened.ok()) return opened.error();

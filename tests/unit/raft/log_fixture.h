@@ -64,7 +64,7 @@ class LogFixture {
   LogModel model;
   std::unique_ptr<SegmentLog> log;
   bool broken = false;  // an error other than a full disk: the log must not be used
-  SegmentLog::Recovered recovered;
+  RecoveredLog recovered;
   LogContent found;
   std::string complaint;
 };

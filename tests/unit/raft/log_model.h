@@ -51,7 +51,7 @@ struct LogContent {
 };
 
 // Records what a log recovers.
-class CollectReplay final : public SegmentLog::Replay {
+class CollectReplay final : public LogReplay {
  public:
   void entry(const EntryView& entry) override {
     // Entries before the snapshot may have gaps.

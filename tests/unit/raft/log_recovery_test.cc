@@ -375,7 +375,7 @@ TEST(LogRecoveryAfterFailedSyncTest, LaterEntriesSurviveAPowerCut) {
     FailingSyncDisk disk(files);
     InlineExecutor executor;
     Ignored replay;
-    SegmentLog::Recovered recovered;
+    RecoveredLog recovered;
     const auto open = [&] {
       return SegmentLog::open(disk, executor, {.directory = "/log", .segment_bytes = 16 << 10},
                               Snapshot(), replay, recovered);

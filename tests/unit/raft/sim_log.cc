@@ -45,7 +45,7 @@ Result<SimLog> SimLog::open(const Core::Options& core, const SegmentLog::Options
                             LogModel& model, RaftChecker& checker) {
   Core::Builder builder(core, snapshot);
   ToBuilderAndChecker replay(builder);
-  SegmentLog::Recovered recovered;
+  RecoveredLog recovered;
   Result<std::unique_ptr<SegmentLog>> opened =
       SegmentLog::open(files, executor, log, snapshot, replay, recovered);
   if (!opened.ok()) return opened.error();

@@ -229,7 +229,7 @@ TEST_F(ApplierTest, WritesThatOutrunASnapshotArePacedAndNotHeld) {
   ASSERT_TRUE(member.open().ok());
   ASSERT_TRUE(member.apply(kCreateApplied).ok());
   Applier applier(member.machine(), applied_, member.clock(), listener(), 1s);
-  const snapshot::Snapshotter::Counters& counters = member.snapshotter().counters();
+  const snapshot::SnapshotCounters& counters = member.snapshotter().counters();
 
   // A client writes in each tick, and each of the helper's jobs takes 20.
   std::uint64_t sent = 0;

@@ -63,7 +63,7 @@ class StoppedNode {
     const raft::Snapshot snapshot{record.index, record.term, record.conf_state, {}};
     InlineExecutor executor;
     LastChange change;
-    raft::SegmentLog::Recovered recovered;
+    raft::RecoveredLog recovered;
     const auto log = raft::SegmentLog::open(files_, executor, {.directory = paths_.log()}, snapshot,
                                             change, recovered);
     ASSERT_TRUE(log.ok());

@@ -116,7 +116,7 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
       replica::Machine::Options{
           .groups = groups_of(id_),
           .late_commit = any_late_commit(world_.random),
-          .on_members = [this](const snapshot::Snapshotter::Applied& now) { on_members(now); },
+          .on_members = [this](const snapshot::AppliedState& now) { on_members(now); },
           .on_batch = [this] { on_batch(); },
           .on_scrub_step = [this](raft::Index at,
                                   const command::ScrubStep& step) { on_scrub_step(at, step); },
@@ -168,7 +168,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
                                      .connection = {.base_vfs = vfs_},
                                      .alarm = alarm_,
                                      .clock = world_.clock});
-  snapshot::Snapshotter::Options options;
+  snapshot::SnapshotOptions options;
   options.entries_max = 30 + random.below(200);
   options.interval = std::chrono::milliseconds(100 + random.below(2000));
   options.held_bytes_max = random.chance(0.5) ? 0 : 1 << 20;
@@ -335,7 +335,7 @@ void SimDatabase::restored() {
   check_past();
 }
 
-void SimDatabase::on_members(const snapshot::Snapshotter::Applied& now) {
+void SimDatabase::on_members(const snapshot::AppliedState& now) {
   view_.set_level(now.state.level);
   view_.members_changed("c", replica::Membership(now.state.members, now.conf_state), now.index,
                         now.state.former);

@@ -113,7 +113,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   }
   void note(const raft::Committed& entry, const std::optional<command::Command>& command);
   void on_batch();
-  void on_members(const snapshot::Snapshotter::Applied& now);
+  void on_members(const snapshot::AppliedState& now);
   void on_scrub_step(raft::Index at, const command::ScrubStep& step);
   // Notes whether the last entry has replaced the database.
   void look_for_load();

@@ -27,7 +27,7 @@ class SnapshotHelperTest : public SnapshotterTest {
   void apply(const TestEntry& entry) {
     ASSERT_TRUE(machine_.apply(entries_.emplace_back(entry)).ok());
   }
-  const Snapshotter::Counters& counters() { return machine_.snapshotter().counters(); }
+  const SnapshotCounters& counters() { return machine_.snapshotter().counters(); }
 
   // Lets the snapshot in progress end. Returns the frames that were copied while writes waited.
   std::uint64_t frames_moved_without_helper() {

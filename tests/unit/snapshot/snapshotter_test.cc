@@ -230,7 +230,7 @@ TEST_F(SnapshotterTest, WalIsLimitedAlthoughSnapshotsSucceed) {
   ASSERT_TRUE(machine.apply(kCreate).ok());
   auto reader = sqlite::Connection::open_reader(machine.paths().main(), false, machine.vfs_name());
   ASSERT_TRUE(reader.ok());
-  const Snapshotter::Counters& counters = machine.snapshotter().counters();
+  const SnapshotCounters& counters = machine.snapshotter().counters();
   for (int i = 0; i < 40 && counters.moved == 0; i++) {
     ASSERT_TRUE(machine.apply(entries.emplace_back(insert_row(i))).ok());
     ASSERT_TRUE((*reader)->roll_back().ok());
@@ -310,7 +310,7 @@ TEST_F(SnapshotterTest, DatabaseStaysWhereItIsWithoutDiskSpaceForACopy) {
 TEST_F(SnapshotterTest, EachFrameIsCountedOnce) {
   MachineOnDisk machine(files_, in_two_steps());
   ASSERT_TRUE(machine.open().ok());
-  const snapshot::Snapshotter::Counters& counters = machine.snapshotter().counters();
+  const snapshot::SnapshotCounters& counters = machine.snapshotter().counters();
   ASSERT_TRUE(machine.apply(kCreate).ok());
   {
     auto reader =

@@ -49,7 +49,7 @@ class Machine {
  public:
   // Called when an entry or a snapshot changed the members or the cluster's level, or ended the
   // wait for its backup, before the entry's writer is told.
-  using OnMembers = std::function<void(const snapshot::Snapshotter::Applied&)>;
+  using OnMembers = std::function<void(const snapshot::AppliedState&)>;
   // Called right after the scrub step at `index` is applied.
   using OnScrubStep = std::function<void(raft::Index index, const command::ScrubStep&)>;
 
@@ -138,7 +138,7 @@ class Machine {
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }
   [[nodiscard]] TimePoint writes_resume_at() const { return snapshotter_.writes_resume_at(); }
 
-  [[nodiscard]] const snapshot::Snapshotter::Applied& now() const { return now_; }
+  [[nodiscard]] const snapshot::AppliedState& now() const { return now_; }
   // When the leader appended the last applied command, by the leader's clock; WallTime() if none
   // was applied since the start.
   [[nodiscard]] WallTime appended_at() const { return appended_at_; }
@@ -161,8 +161,7 @@ class Machine {
   // Only for its methods that any thread may call.
   [[nodiscard]] const SpacePolicy& space() const { return space_; }
   // The sizes at the end of the last round. From any thread.
-  using Extent = SpacePolicy::Extent;
-  [[nodiscard]] Extent extent() { return space_.extent(); }
+  [[nodiscard]] SpacePolicy::Extent extent() { return space_.extent(); }
 
  private:
   // What admit() has decided about an entry.
@@ -276,7 +275,7 @@ class Machine {
   snapshot::IncomingDatabase incoming_;
 
   // What is applied.
-  snapshot::Snapshotter::Applied now_;
+  snapshot::AppliedState now_;
   std::atomic<std::uint64_t> last_command_;
   std::atomic<std::uint64_t> last_write_;
   std::atomic<std::uint64_t> last_change_;

@@ -110,7 +110,7 @@ Status Machine::replace_database(const command::Replacement& replacement) {
 }
 
 Status Machine::replace_database_by(const command::Replacement& replacement) {
-  snapshot::Snapshotter::Applied after = now_;
+  snapshot::AppliedState after = now_;
   after.index = round_.entries.front().index;
   after.term = round_.entries.front().term;
   after.last_change = after.index;

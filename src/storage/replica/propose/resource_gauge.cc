@@ -29,7 +29,7 @@ Resources ResourceGauge::measure(Machine& machine) {
                 .steps_per_second = sqlite::steps_per_second(),
                 .memory_bytes = options_.memory_bytes ? options_.memory_bytes() : 0,
                 .captures_changes = options_.captures_changes};
-  const Machine::Extent applied = machine.extent();
+  const SpacePolicy::Extent applied = machine.extent();
   const auto size_of = [this](const std::string& path) -> std::uint64_t {
     const Result<FileStamp> stamp = files_.stamp(path);
     return stamp.ok() ? stamp->size : 0;

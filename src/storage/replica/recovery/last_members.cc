@@ -45,7 +45,7 @@ Result<LastMembers> read_last_members(FileSystem& files, const snapshot::Databas
   raft::Core::Builder builder({.id = self}, snapshot);
   MemberChanges log(builder);
   InlineExecutor executor;
-  raft::SegmentLog::Recovered recovered;
+  raft::RecoveredLog recovered;
   const Result<std::unique_ptr<raft::SegmentLog>> opened =
       raft::SegmentLog::open(files, executor, {.directory = paths.log()}, snapshot, log, recovered);
   if (!opened.ok()) return opened.error();

@@ -32,7 +32,7 @@ Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotR
   if (!writer.ok()) return writer.error();
   writer_ = std::move(*writer);
   // No client waits during a snapshot here, so it may move everything at once.
-  snapshot::Snapshotter::Options at_once;
+  snapshot::SnapshotOptions at_once;
   at_once.held_bytes_max = UINT64_MAX;
   Result<std::unique_ptr<snapshot::Snapshotter>> snapshotter = snapshot::Snapshotter::open(
       {files_, executor_, executor_, *writer_, slot_, outcomes_, *journal_, clock, [] {},
@@ -51,7 +51,7 @@ Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotR
 Status OfflineStore::open_log(const snapshot::SnapshotRecord& record) {
   const raft::Snapshot snapshot{record.index, record.term, record.conf_state, {}};
   raft::Core::Builder builder({.id = options_.raft_id}, snapshot);
-  raft::SegmentLog::Recovered recovered;
+  raft::RecoveredLog recovered;
   Result<std::unique_ptr<raft::SegmentLog>> log = raft::SegmentLog::open(
       files_, executor_, {.directory = paths_.log(), .segment_bytes = options_.log_segment_bytes},
       snapshot, builder, recovered);
@@ -88,7 +88,7 @@ Status OfflineStore::apply_all() {
   return machine_->end_log();
 }
 
-Status OfflineStore::take_snapshot(const snapshot::Snapshotter::Applied& as) {
+Status OfflineStore::take_snapshot(const snapshot::AppliedState& as) {
   if (options_.observer != nullptr) options_.observer->before_new_cluster(as.state.cluster_id);
   if (as.index == snapshotter_->last().index) {
     // The main file already is this snapshot.

@@ -54,11 +54,11 @@ class OfflineStore {
   Status apply_all();
 
   // The state as of the last applied entry.
-  [[nodiscard]] const snapshot::Snapshotter::Applied& applied() const { return machine_->now(); }
+  [[nodiscard]] const snapshot::AppliedState& applied() const { return machine_->now(); }
 
   // Takes a snapshot of the applied state with the metadata `as`, whose index and term must be
   // those of applied().
-  Status take_snapshot(const snapshot::Snapshotter::Applied& as);
+  Status take_snapshot(const snapshot::AppliedState& as);
   // Empties the log, which continues after this entry. Precondition: the snapshot is at this entry.
   Status empty_log(raft::Index index, raft::Term term) { return log_->restart_after(index, term); }
 

@@ -30,8 +30,7 @@ std::optional<raft::RaftId> raft_id_of(const RecoveredPeer& peer, const Recoveri
 
 }  // namespace
 
-Result<snapshot::Snapshotter::Applied> PeersRecovery::with_peers(
-    snapshot::Snapshotter::Applied state) const {
+Result<snapshot::AppliedState> PeersRecovery::with_peers(snapshot::AppliedState state) const {
   const Membership known(state.state.members, state.conf_state);
   std::map<raft::RaftId, snapshot::Member> members;
   raft::Members parts;
@@ -98,7 +97,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   if (!done) {
     RETURN_IF_ERROR(options_.skipped.check_range(record.index.value(), replay.last().value()));
     RETURN_IF_ERROR(replay.apply_all());
-    const Result<snapshot::Snapshotter::Applied> as = with_peers(replay.applied());
+    const Result<snapshot::AppliedState> as = with_peers(replay.applied());
     if (!as.ok()) return as.error();
     RETURN_IF_ERROR(
         files_.replace_file(paths_.recovery_mark(), mark_of(as->state.cluster_id, as->index)));

@@ -77,8 +77,7 @@ class PeersRecovery {
 
  private:
   // Returns `state` as that of a new cluster of the peers.
-  [[nodiscard]] Result<snapshot::Snapshotter::Applied> with_peers(
-      snapshot::Snapshotter::Applied state) const;
+  [[nodiscard]] Result<snapshot::AppliedState> with_peers(snapshot::AppliedState state) const;
   // Identifies a record as the result of this recovery.
   [[nodiscard]] std::string mark_of(const std::string& cluster_id, raft::Index index) const;
 
