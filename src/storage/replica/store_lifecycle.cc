@@ -213,12 +213,13 @@ Result<snapshot::SnapshotRecord> Store::recover() {
                           .peers = options_.recovery->peers,
                           .file = options_.recovery->file,
                           .done_file = options_.recovery->done_file,
-                          .connection = options_.connection,
-                          .log_segment_bytes = options_.consensus.log_segment_bytes,
-                          .capture = capture_ ? &*capture_ : nullptr,
-                          .changes = options_.changes,
-                          .skipped = options_.recovery->skipped,
-                          .observer = options_.observer},
+                          .store = {.raft_id = raft_id_,
+                                    .connection = options_.connection,
+                                    .log_segment_bytes = options_.consensus.log_segment_bytes,
+                                    .capture = capture_ ? &*capture_ : nullptr,
+                                    .changes = options_.changes,
+                                    .skipped = options_.recovery->skipped,
+                                    .observer = options_.observer}},
                          files_, paths_, *snapshot_slot_, clock_);
   RETURN_IF_ERROR(recovery.run(*record).with_context("failed to recover node"));
   return recover_database(files_, paths_, *snapshot_slot_, options_.connection.base_vfs);

@@ -165,8 +165,9 @@ TEST_F(PeersRecoveryTest, ACrashAtEveryStepChangesNothingOfTheOutcome) {
                                 .peers = alone_,
                                 .file = file(),
                                 .done_file = file() + ".done",
-                                .connection = {.base_vfs = disk.vfs.name()},
-                                .log_segment_bytes = 64 * 1024},
+                                .store = {.raft_id = raft_id,
+                                          .connection = {.base_vfs = disk.vfs.name()},
+                                          .log_segment_bytes = 64 * 1024}},
                                disk.files, paths, *open, clock_)
               .run(*record);
         };

@@ -37,7 +37,7 @@ class OfflineStore {
     // Get the changed rows, or null: nobody wants them.
     sqlite::ChangeCapture* capture = nullptr;
     ChangeSink* changes = nullptr;
-    SkippedRequests skipped = {};
+    SkippedRequests skipped = {};            // those of the file DatabaseFiles::skipped_requests()
     snapshot::Observer* observer = nullptr;  // may be null
   };
 

@@ -13,7 +13,6 @@
 #include "storage/raft/members.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/members/membership.h"
-#include "storage/replica/recovery/offline_store.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::replica {
@@ -64,8 +63,9 @@ Result<snapshot::AppliedState> PeersRecovery::with_peers(snapshot::AppliedState 
   std::sort(parts.voters.begin(), parts.voters.end());
   std::sort(parts.learners.begin(), parts.learners.end());
   state.conf_state = raft::encode_members(parts);
-  state.state.cluster_id = recovered_cluster_id(state.state.cluster_id + options_.skipped.to_text(),
-                                                state.index, state.term, members, parts);
+  state.state.cluster_id =
+      recovered_cluster_id(state.state.cluster_id + options_.store.skipped.to_text(), state.index,
+                           state.term, members, parts);
   // So that they can deliver their spools when they join again.
   if (command::accepts_former_members(state.state.level)) retire_members(state.state, parts);
   state.state.members = std::move(members);
@@ -85,9 +85,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
             "this node has no data, and is of no cluster: there is nothing to recover"};
   }
   Result<std::unique_ptr<OfflineStore>> opened =
-      OfflineStore::open({options_.node.raft_id, options_.connection, options_.log_segment_bytes,
-                          options_.capture, options_.changes, options_.skipped, options_.observer},
-                         files_, paths_, slot_, clock_, record);
+      OfflineStore::open(options_.store, files_, paths_, slot_, clock_, record);
   if (!opened.ok()) return opened.error();
   OfflineStore& replay = **opened;
   // The mark is written before its record, so a crash may have left the mark without the record.
@@ -95,7 +93,8 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   const bool done = mark.ok() && replay.last() == record.index &&
                     *mark == mark_of(record.state.cluster_id, record.index);
   if (!done) {
-    RETURN_IF_ERROR(options_.skipped.check_range(record.index.value(), replay.last().value()));
+    RETURN_IF_ERROR(
+        options_.store.skipped.check_range(record.index.value(), replay.last().value()));
     RETURN_IF_ERROR(replay.apply_all());
     const Result<snapshot::AppliedState> as = with_peers(replay.applied());
     if (!as.ok()) return as.error();
@@ -107,7 +106,7 @@ Status PeersRecovery::run(const snapshot::SnapshotRecord& record) {
   }
   RETURN_IF_ERROR(replay.empty_log(replay.applied().index, replay.applied().term));
   RETURN_IF_ERROR(remember_recovered_peers(files_, paths_, options_.peers));
-  if (!options_.skipped.empty()) {
+  if (!options_.store.skipped.empty()) {
     // Without the list of peers, this file would keep the node from starting.
     RETURN_IF_ERROR(files_.remove(paths_.skipped_requests()));
     RETURN_IF_ERROR(files_.sync_directory(paths_.raft()));

@@ -11,6 +11,7 @@
 #include "storage/raft/types.h"
 #include "storage/replica/apply/change_sink.h"
 #include "storage/replica/members/membership.h"
+#include "storage/replica/recovery/offline_store.h"
 #include "storage/replica/recovery/skipped_requests.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/observer.h"
@@ -57,14 +58,9 @@ class PeersRecovery {
   struct Options {
     RecoveringNode node;
     std::vector<RecoveredPeer> peers;
-    std::string file;       // that lists the peers
-    std::string done_file;  // its name after the recovery
-    sqlite::ConnectionSettings connection = {};
-    std::uint64_t log_segment_bytes = 16 << 20;
-    sqlite::ChangeCapture* capture = nullptr;  // these as in OfflineStore::Options
-    ChangeSink* changes = nullptr;
-    SkippedRequests skipped = {};            // those of the file DatabaseFiles::skipped_requests()
-    snapshot::Observer* observer = nullptr;  // may be null
+    std::string file;             // that lists the peers
+    std::string done_file;        // its name after the recovery
+    OfflineStore::Options store;  // with the Raft id of `node`
   };
 
   // `slot` holds `record`, which is complete. All but `options` must outlive it.
