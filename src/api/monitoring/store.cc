@@ -60,8 +60,8 @@ JsonTree raft_status(const replica::Store::Report& report, raft::RaftId self) {
   raft["applied_index"] = report.applied.value();
   raft["last_log_index"] = report.raft.last.value();
   raft["last_log_term"] = report.raft.last_term.value();
-  raft["last_snapshot_index"] = report.snapshot_index.value();
-  raft["last_snapshot_term"] = report.snapshot_term.value();
+  raft["last_snapshot_index"] = report.snapshot.index.value();
+  raft["last_snapshot_term"] = report.snapshot.term.value();
   raft["last_contact"] = last_contact(report);
   raft["latest_configuration"] = configuration(report);
   raft["latest_configuration_index"] = report.cluster.members_index.value();
@@ -184,8 +184,8 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
 
 // "<term>-<index>-<when it was taken, in milliseconds since 1970>"
 std::string snapshot_name(const replica::Store::Report& report) {
-  return report.snapshot_term.to_string() + "-" + report.snapshot_index.to_string() + "-" +
-         std::to_string(unix_milliseconds_of(report.snapshot_at));
+  return report.snapshot.term.to_string() + "-" + report.snapshot.index.to_string() + "-" +
+         std::to_string(unix_milliseconds_of(report.snapshot.taken_at));
 }
 
 JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
@@ -248,7 +248,7 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   JsonTree& snapshot = tree["snapshot_store"];
   snapshot["dir"] = options.directory;
   snapshot["dir_size"] = disk.main_bytes;
-  snapshot["snapshots"] = JsonTree::array(report.snapshot_index == raft::Index()
+  snapshot["snapshots"] = JsonTree::array(report.snapshot.index == raft::Index()
                                               ? std::vector<JsonTree>()
                                               : std::vector<JsonTree>{snapshot_name(report)});
   tree["nodes"] = node_list(report);
@@ -382,7 +382,7 @@ void add_store_metrics(MetricsText& text, replica::Store& store) {
   text.gauge("rqlite_raft_applied_index",
              "Index of the last Raft log entry applied to the database.", report.applied.value());
   text.gauge("rqlite_snapshot_index", "Index of the last Raft log entry in the latest snapshot.",
-             report.snapshot_index.value());
+             report.snapshot.index.value());
   text.counter("rqlite_snapshots_total", "Snapshots that were taken.", report.snapshots_taken);
   text.counter("rqlite_snapshots_blocked_total",
                "Snapshot attempts blocked by a reader or a full disk.", report.snapshots_blocked);

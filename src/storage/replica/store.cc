@@ -60,10 +60,7 @@ Store::Report Store::report() {
   report.damage = damage_.report();
   report.shut_down =
       options_.shuts_down_on_removal && view_.is_leaving_as_leader() && report.cluster.removed;
-  const DataDirectory::LastSnapshot last = directory_->last_snapshot();
-  report.snapshot_at = last.taken_at;
-  report.snapshot_index = last.index;
-  report.snapshot_term = last.term;
+  report.snapshot = directory_->last_snapshot();
   return report;
 }
 

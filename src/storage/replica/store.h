@@ -188,11 +188,9 @@ class Store final : private Applier::Listener, private Proposer::Log {
     // snapshot's index if there was none after it.
     raft::Index last_command;
     raft::Index last_write;
-    raft::Index snapshot_index;
-    raft::Term snapshot_term;
+    DataDirectory::LastSnapshot snapshot;
     WallTime applied_at;                       // when `applied` was applied
     WallTime appended_at;                      // when the leader appended it; WallTime(): unknown
-    WallTime snapshot_at;                      // when it was taken
     bool resumed;                              // this start continued with existing data
     std::chrono::nanoseconds opening_took;     // of the writing connection
     std::chrono::nanoseconds last_apply_took;  // of one batch

@@ -258,10 +258,10 @@ TEST_F(StoreTest, RestartsFromTheLogAloneAndFromASnapshot) {
   ASSERT_TRUE(write("CREATE TABLE t(v)").status.ok());
   ASSERT_TRUE(write("INSERT INTO t VALUES(1)").status.ok());
   restart(0s);
-  EXPECT_EQ(store_->report().snapshot_index.value(), 1u);
+  EXPECT_EQ(store_->report().snapshot.index.value(), 1u);
   EXPECT_EQ(read("SELECT count(*) FROM t", execution::Level::kWeak), "1");
   restart(10s);
-  EXPECT_GT(store_->report().snapshot_index.value(), 1u);
+  EXPECT_GT(store_->report().snapshot.index.value(), 1u);
   EXPECT_EQ(read("SELECT count(*) FROM t", execution::Level::kWeak), "1");
 }
 
