@@ -147,13 +147,10 @@ Status Scrubber::read_part(Bytes& from) {
 
 Result<raft::Index> Scrubber::put_step(BytesView from) {
   RETURN_IF_ERROR(store_.database().may_write());
-  const Awaited<Result<raft::Index>> index(pause_);
-  store_.integrity().scrub(
-      {from, options_.part_bytes},
-      replica::on_outcome([done = index.taker()](const Result<replica::Applied>& step) {
-        done(step.ok() ? Result<raft::Index>(step->index) : step.error());
-      }));
-  return index.wait_until(TimePoint::max()).value_or(membership::stopping());
+  const Awaited<Result<replica::Applied>> step(pause_);
+  store_.integrity().scrub({from, options_.part_bytes}, replica::on_outcome(step.taker()));
+  const auto applied = step.wait_until(TimePoint::max()).value_or(membership::stopping());
+  return applied.ok() ? Result<raft::Index>(applied->index) : applied.error();
 }
 
 Result<execution::ContentDigest> Scrubber::read_own(raft::Index at) {
