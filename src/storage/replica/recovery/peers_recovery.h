@@ -9,16 +9,11 @@
 #include "common/base/slot_file.h"
 #include "common/base/status.h"
 #include "storage/raft/types.h"
-#include "storage/replica/apply/change_sink.h"
 #include "storage/replica/members/membership.h"
 #include "storage/replica/recovery/offline_store.h"
-#include "storage/replica/recovery/skipped_requests.h"
 #include "storage/snapshot/database_files.h"
-#include "storage/snapshot/observer.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/snapshotter.h"
-#include "storage/sqlite/changes/change_capture.h"
-#include "storage/sqlite/extensions.h"
 
 namespace rqlite::replica {
 
