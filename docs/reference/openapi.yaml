@@ -1273,6 +1273,7 @@ paths:
       x-permissions: [load]
       parameters:
         - $ref: "#/components/parameters/not_utf8"
+        - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/retries"
         - $ref: "#/components/parameters/redirect"

@@ -186,14 +186,10 @@ Status restore_from(Session& session, const std::string& argument) {
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
   const Result<JsonDocument> state = state_of_node(session);
   if (!state.ok()) return state.error();
-  session.script()
-      .client()
-      .own_writes()
-      .clear();  // none of them is the last, and a load has no index
   terminal::ProgressBar progress("sending");
   Result<curl::Response> response = session.request_any(
       {.method = "POST",
-       .url = "db/load",
+       .url = is_database ? "db/load" : "db/load?raft_index=",
        .headers = {{"Content-Type", is_database ? "application/octet-stream" : "text/plain"}},
        .upload =
            upload_of(*input->file, input->size, is_database ? "" : restore_setting(*state, *input)),
@@ -210,6 +206,9 @@ Status restore_from(Session& session, const std::string& argument) {
     }
     return {Code::kFailed, "server responded with: " + status_text(response->status)};
   }
+  // No earlier write is the last one now, even if the response names no index.
+  session.script().client().own_writes().clear();
+  session.script().client().note_write(response);
   if (!is_database) {
     const Result<bool> is_done = say_counts(session, *std::move(response), path);
     if (!is_done.ok() || !*is_done) return is_done.status();

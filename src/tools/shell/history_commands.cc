@@ -231,19 +231,19 @@ Result<std::string> find_last_write(Session& session, const HistoryArguments& ar
   do {
     HistoryJob job = filter.job("db/history?limit=1");
     if (!filter.has("--user")) add_to_query(job.request.url, "nojobs");
-    if (has_written) add_to_query(job.request.url, fmt::format("from={}", *own.rbegin()));
+    if (has_written)
+      add_to_query(job.request.url,
+                   fmt::format("from={}", std::max<std::uint64_t>(*own.rbegin(), 1)));
     page = history_object(run_job(session.node(), std::move(job)), "writes");
     if (!page.ok()) return page.error();
     const std::vector<JsonView> found = (*page)["writes"].elements();
     write = found.empty() ? "" : text_of(found.front()["write"]);
     own.erase(own.upper_bound(index_of_write(write)), own.end());
+    own.erase(0);
   } while (!own.empty() && !own.contains(index_of_write(write)));
+  // A DELETE that matched no row must not make the shell undo another client's write.
   if (has_written && own.empty()) {
-    // A DELETE that matched no row must not make the shell undo another client's write unseen.
-    if (arguments.has("--confirm"))
-      return invalid("this shell has changed nothing: name the write");
-    session.script().client().own_writes().clear();
-    return find_last_write(session, arguments);
+    return invalid("history has no change by this shell: name a write of .history");
   }
   if (write.empty()) return invalid("history has no such write");
   const auto missing = to_number(text_of((*page)["complete_after"]));

@@ -8,6 +8,8 @@
 #include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "common/sql/control.h"
+#include "common/sql/outline.h"
+#include "common/sql/pragma.h"
 #include "tools/shell/history_client.h"
 #include "tools/shell/statement_traits.h"
 
@@ -31,6 +33,13 @@ Result<output::SqlResponse> parse_results(Result<curl::Response> response) {
   Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
   if (parsed.ok()) return parsed;
   return Status(Code::kFailed, "unexpected server response: " + without_line_end(start));
+}
+
+// A strong read, one that fails, and a setting have an index, too.
+bool may_change_data(const ScriptClient::Texts& statements) {
+  return !std::ranges::all_of(statements, [](std::string_view each) {
+    return sql::only_selects(each) || sql::foreign_keys_set_by(each).has_value();
+  });
 }
 
 // 0 if there is none. No string in the JSON can have these quotes.
@@ -61,7 +70,7 @@ Result<output::SqlResponse> results_in(Result<curl::Response> response) {
 
 void ScriptClient::note_write(const Result<curl::Response>& response) {
   constexpr std::size_t kKeptMax = 1000;
-  if (const std::uint64_t index = raft_index_of(response); index != 0) own_writes_.insert(index);
+  own_writes_.insert(raft_index_of(response));
   if (own_writes_.size() > kKeptMax) own_writes_.erase(own_writes_.begin());
 }
 
@@ -119,7 +128,7 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Mode mode) {
       mode == Mode::kOneByOne ? "db/script?session=&bail=" : "db/script?session=&atomic=";
   if (mode == Mode::kAtomicAndLast) url += "&last=";
   Result<curl::Response> sent = send_with_session(url, statements);
-  note_write(sent);
+  if (may_change_data(statements)) note_write(sent);
   Response response = parse_results(std::move(sent));
   const bool has_failed_whole = response.ok() && !response->error.empty() && !response->is_undone;
   if (has_failed_whole) return Status(Code::kFailed, response->error);
@@ -197,6 +206,7 @@ ScriptClient::Response ScriptClient::call(const std::string& action, std::string
   const bool is_new = raft_index_of(response) != view_index_;
   view_index_ = raft_index_of(response);
   if (action == "/commit" && is_new) note_write(response);
+  if (!statement.empty() && may_change_data({statement})) own_writes_.insert(0);
   const int status = response->status;
   const bool tells_state = status == kStatusOk || status == kStatusNotFound ||
                            status == kStatusConflict || status == kStatusNotCommitted;
@@ -240,7 +250,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
   Result<curl::Response> response = node_.send_statements(request_to(url, statements));
-  note_write(response);
+  if (may_change_data(statements)) note_write(response);
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
     Response read = results_in(
         node_.send(request_to(is_transaction ? "db/query?transaction=" : "db/query", statements)));

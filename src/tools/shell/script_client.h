@@ -72,7 +72,7 @@ class ScriptClient {
   Response run_plainly(const Texts& statements, bool is_transaction);
 
   // The Raft indexes of the newest requests that this shell has had stored. Some may have changed
-  // nothing.
+  // nothing. 0 stands for those without an index.
   [[nodiscard]] std::set<std::uint64_t>& own_writes() { return own_writes_; }
   // For the response to a request_for().
   void note_write(const Result<curl::Response>& response);

@@ -114,19 +114,22 @@ def test_undo_last_and_a_second_undo(node):
 @pytest.mark.parametrize("lines, is_undone", [
     (["DELETE FROM foo;", "SELECT 1;", "DELETE FROM foo WHERE 0;"], True),
     (["BEGIN;", "DELETE FROM foo;", "COMMIT;"], True),
+    ([".restore {}/fix.sql"], True),
+    (["BEGIN;", "DELETE FROM foo WHERE 0;", "COMMIT;"], False),
     (["DELETE FROM foo WHERE 0;"], False)])
 def test_undo_last_never_takes_another_clients_write_for_its_own(node, tmp_path, lines, is_undone):
     write(node, "CREATE TABLE readings(v)")
+    (tmp_path / "fix.sql").write_text("DELETE FROM foo;")
     terminal = Terminal("-p", node.port, home=tmp_path)
     for line in lines:
         terminal.wait_for("> ")
-        terminal.type(line + "\r")
+        terminal.type(line.format(tmp_path) + "\r")
     terminal.type("SELECT 'do' || 'ne';\r")
     terminal.wait_for("done")
     write(node, "INSERT INTO readings VALUES(21)")
     # Its commit has the index of that insert.
     terminal.type("BEGIN;\rSELECT 1;\rCOMMIT;\r.undo last --confirm\r")
-    terminal.wait_for("Undone by write" if is_undone else "this shell has changed nothing")
+    terminal.wait_for("Undone by write" if is_undone else "history has no change by this shell")
     leave(terminal)
     assert (names(node), node.client.column("SELECT v FROM readings")) == (["fiona", None], [21])
 
