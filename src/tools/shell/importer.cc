@@ -55,6 +55,21 @@ std::string_view noun_of(csv::ValueKind kind, bool is_one) {
   return "";
 }
 
+// Whether a user should check how an inferred type reads the value. Without a decimal separator,
+// that is 2.500 or 1,5. With one, it is a number that loses separators, as 10.100.100.100 would.
+bool is_doubtful(std::string_view text, std::optional<char> decimal) {
+  std::string number;
+  if (decimal) return csv::read_number(text, *decimal, number) && number.size() < text.size();
+  const auto has = [text](char c) { return text.find(c) != std::string_view::npos; };
+  return ((has('.') || has(',')) && csv::read_number(text, ',', number)) ||
+         (has(',') && csv::read_number(text, '.', number));
+}
+
+bool has_comma_between_digits(std::string_view text) {
+  const std::size_t at = text.find(',');
+  return at > 0 && at < text.size() - 1 && is_digit(text[at - 1]) && is_digit(text[at + 1]);
+}
+
 bool is_outcome_unknown(Code code) {
   return code == Code::kUnavailable || code == Code::kDeadline || code == Code::kUnknown;
 }
@@ -133,9 +148,10 @@ Status Importer::choose_types() {
   });
   const bool infers = arguments_.infers_types;
   std::vector<csv::ColumnType> types(plan_.targets.size());
-  // For each column, the first number that --decimal would read otherwise.
-  std::map<std::size_t, std::string> unclear;
-  bool has_commas = false;
+  const std::optional<char> decimal = arguments_.decimal_separator;
+  std::map<std::size_t, std::string> doubts;  // the first of each column
+  // Spreadsheets separate fields by semicolons where numbers have decimal commas.
+  bool may_have_commas = file_->survey().separator == ';';
   std::string number;
   csv::Row row;
   // For advice, the first rows are enough.
@@ -147,19 +163,15 @@ Status Importer::choose_types() {
     for (std::size_t i = 0; i < types.size(); i++) {
       const auto text = values_->read(row, plan_.targets[i].field, csv::ValueKind::kAny).text;
       if (!text || (!infers && text->empty())) continue;
-      const std::optional<char> decimal = arguments_.decimal_separator;
       // A sign such as that of +49 is a part of the value.
       const bool is_read =
           decimal && !text->starts_with('+') && csv::read_number(*text, *decimal, number);
       types[i].add(is_read ? number : *text);
-      if (decimal || text->find_first_of(".,") == std::string_view::npos) continue;
-      if (!csv::read_number(*text, ',', number) &&
-          (text->find(',') == std::string_view::npos || !csv::read_number(*text, '.', number)))
-        continue;
-      has_commas |= text->find(',') != std::string_view::npos;
-      if (unclear.contains(i)) continue;
-      unclear[i] = fmt::format("\"{}\" in line {}{}", *text, row.line,
-                               advice_on_text(*text, csv::ValueKind::kNumber));
+      may_have_commas |= !text->empty() && has_comma_between_digits(*text);
+      if (doubts.contains(i) || !is_doubtful(*text, decimal)) continue;
+      doubts[i] = fmt::format("\"{}\" in line {}{}", *text, row.line,
+                              decimal ? ", which is read as " + number
+                                      : advice_on_text(*text, csv::ValueKind::kNumber));
     }
   }
   if (infers) {
@@ -167,7 +179,8 @@ Status Importer::choose_types() {
       ImportPlan::Target& target = plan_.targets[i];
       target.column.type = types[i].name();
       target.kind = target.column.kind();
-      if (has_commas && unclear.contains(i)) say_line(target.column.name + " has " + unclear[i]);
+      if (doubts.contains(i) && (decimal ? types[i].is_numeric() : may_have_commas))
+        say_line(target.column.name + " has " + doubts[i]);
     }
     if (!arguments_.is_dry_run) say_line("the table is new: " + table_definition());
   } else if (std::ranges::any_of(types, &csv::ColumnType::is_numeric)) {

@@ -69,7 +69,10 @@ def test_inferred_types_name_numbers_with_commas_and_take_decimal(script, tmp_pa
     content = "phone;price;pieces\n+49 30;0,15;2.500\n+1 555;1.249,90;4\n"
     said = imported(script, tmp_path, content, "--infer-types FILE guessed")
     assert 'pieces has "2.500" in line 2; --decimal , reads it as 2500' in said
-    imported(script, tmp_path, content, "--infer-types --decimal , FILE told")
+    said = imported(script, tmp_path, content, "--infer-types --decimal , FILE told")
+    assert 'pieces has "2.500" in line 2, which is read as 2500' in said
+    for number, other in enumerate(["a;b\n2.500;x\n", "a|b\n2.500|12,5%\n"]):
+        assert "--decimal ," in imported(script, tmp_path, other, f"--infer-types FILE other{number}")
     assert script.node.client.rows("SELECT * FROM told") == [["+49 30", 0.15, 2500], ["+1 555", 1249.9, 4]]
     assert "--decimal" not in imported(script, tmp_path, "a\n2.500\n0.125\n", "--infer-types FILE plain")
 
