@@ -250,8 +250,7 @@ TEST(FullTextTest, IndexThatTheApplicationMaintainsIsRebuiltOnlyIfItHoldsAllOfIt
 TEST(FullTextTest, CreatesNoIndexThatHeldOnlyAPartOfItsContent) {
   for (const char* more : {kDraft, "UPDATE t SET a = 'word secret'"}) {
     Timeline db(posts() + more, {"DROP TABLE f"});
-    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
-    EXPECT_EQ(db.rows("SELECT count(*) FROM f('draft OR secret')"), "0");
+    EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("cannot create the full-text index f"));
   }
   Timeline db(
       "CREATE TABLE t (a); INSERT INTO t VALUES ('word');"
@@ -279,6 +278,17 @@ TEST(FullTextTest, ChangeWithoutTriggerNeedsAnUntouchedIndexOrARebuild) {
   EXPECT_EQ(other_column.undo_and_list_conflicts(), "");
 }
 
+TEST(FullTextTest, RestoresNoTextOfARowThatWasDeletedSince) {
+  Timeline db(
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a); CREATE VIRTUAL TABLE f USING fts5(a);"
+      "CREATE TRIGGER d AFTER DELETE ON t BEGIN DELETE FROM f WHERE rowid = old.id; END;"
+      "INSERT INTO t VALUES (1, 'secret'); INSERT INTO f VALUES ('secret')",
+      {"DELETE FROM f"});
+  db.later("DELETE FROM t");
+  EXPECT_THAT(db.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+  EXPECT_EQ(db.rows("SELECT count(*) FROM f"), "0");
+}
+
 TEST(FullTextTest, WriteDuringTheUndoEndsAProofThatReliesOnNone) {
   Timeline db(posts(), {"DELETE FROM t"});
   db.before_hold = [&db] {
@@ -291,7 +301,7 @@ TEST(FullTextTest, WriteDuringTheUndoEndsAProofThatReliesOnNone) {
 
 TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
   for (const std::string module : {"fts5", "fts4"}) {
-    for (const std::string value : {"new.a", "new.a || ' tag'"}) {
+    for (const std::string value : {"new.a", "coalesce(new.a, '')", "new.a || ' tag'"}) {
       Timeline db(fmt::format("CREATE TABLE t (id INTEGER PRIMARY KEY, a);"
                               "CREATE VIRTUAL TABLE f USING {}(a, content=t);"
                               "CREATE TRIGGER i AFTER INSERT ON t BEGIN "
@@ -300,9 +310,10 @@ TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
                               "REPLACE INTO t VALUES (1, 'new')",
                               module, value),
                   {"DROP TABLE f; DROP TABLE t"});
-      EXPECT_EQ(db.undo_and_list_conflicts().empty(), value == "new.a") << module << value;
-      EXPECT_EQ(db.rows("SELECT count(*) FROM f WHERE f MATCH 'new'"),
-                value == "new.a" ? "1" : "0");
+      const bool adds_text = value.ends_with("tag'");
+      ASSERT_EQ(db.undo_and_list_conflicts().empty(), !adds_text) << module << value;
+      if (adds_text) continue;
+      EXPECT_EQ(db.rows("SELECT count(*) FROM f WHERE f MATCH 'new'"), "1");
     }
   }
 }

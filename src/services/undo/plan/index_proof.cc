@@ -94,8 +94,12 @@ std::vector<IndexProofs::Concerned> IndexProofs::concerned_indexes() const {
       for (const Change& change : plan_.changes) {
         if (!each.sources.contains(to_lower(change.table.name))) continue;
         is_concerned = true;
-        each.misses_rows |= is_missed(change, each);
+        if (!each.is_created && is_missed(change, each)) each.unchanged.insert(index.owner);
       }
+      const Change* staged = plan_.incoming(index.name);
+      const Names& named =
+          staged != nullptr && staged->restores > 0 ? each.sources : each.with_restored_trigger;
+      each.unchanged.insert(named.begin(), named.end());
       if (is_concerned) all.push_back(std::move(each));
     }
   }
@@ -175,7 +179,7 @@ bool IndexProofs::has_later_write(const Names& tables) const {
 
 bool IndexProofs::needs_later_writes() const {
   return std::ranges::any_of(concerned_indexes(), [](const Concerned& each) {
-    return each.is_created || each.misses_rows || !each.with_restored_trigger.empty();
+    return each.is_created || !each.unchanged.empty();
   });
 }
 
@@ -183,10 +187,8 @@ bool IndexProofs::decide(const Rules& rules) {
   Names dropped;
   for (const Concerned& each : concerned_indexes()) {
     const Object& index = *each.index;
-    Names unchanged = each.with_restored_trigger;
-    if (each.misses_rows && !each.is_created) unchanged.insert(index.owner);
-    if (is_reversed(each, rules) && !has_later_write(unchanged)) {
-      unchanged_.merge(unchanged);
+    if (is_reversed(each, rules) && !has_later_write(each.unchanged)) {
+      unchanged_.insert(each.unchanged.begin(), each.unchanged.end());
       continue;
     }
     plan_.followed_indexes.erase(index.owner);
@@ -194,13 +196,18 @@ bool IndexProofs::decide(const Rules& rules) {
       plan_.rebuilt_indexes.push_back(index.name);
       continue;
     }
+    // Its triggers would fail on an empty index, and with them all writes to its table.
+    if (each.is_created && is_external(*each.table)) {
+      plan_.states.now.attempt().note(invalid(fmt::format(
+          "cannot create the full-text index {}: a rebuild could add text that it left out. Select "
+          "the other tables with table=, and fill it yourself",
+          index.name)));
+    }
     const Change* staged = each.is_created ? nullptr : plan_.incoming(index.name);
     plan_.skipped.push_back(
         {{index.name, "index " + index.name,
-          fmt::format(
-              "its triggers cannot bring this full-text index up to date{}. After skip, "
-              "update it yourself",
-              is_external(*each.table) ? ", and a rebuild could add text that it leaves out" : "")},
+          "its triggers cannot bring this full-text index up to date, and a rebuild is not safe. "
+          "After skip, update it yourself: its triggers may fail until then"},
          staged != nullptr ? staged->rows() : 0});
     if (staged != nullptr) dropped.insert(index.owner);
   }

@@ -13,8 +13,9 @@ namespace rqlite::undo {
 // a conflict. It is proven if all of these hold:
 //
 // 1. The undo reverses what the write did to it, by one of the ways of full_text.h.
-// 2. If the undo restores one of its triggers, no later write has named that trigger's table.
-//    Example: a migration loses the triggers, so the index lacks all later rows.
+// 2. If the undo restores one of its triggers, or rows of the index itself, no later write has
+// named
+//    the indexed tables. Example: a migration loses the triggers, so the index lacks later rows.
 // 3. If the undo changes indexed rows without a trigger, no later write has named the index. It is
 //    then as it was before the write, and so are these rows.
 //
@@ -46,7 +47,7 @@ class IndexProofs {
     std::vector<const Object*> triggers = {};  // after the undo
     Names sources = {};                        // their tables, and its external content
     Names with_restored_trigger = {};          // of these
-    bool misses_rows = false;                  // see 3
+    Names unchanged = {};                      // that no later write may have named
   };
 
   [[nodiscard]] std::vector<Concerned> concerned_indexes() const;

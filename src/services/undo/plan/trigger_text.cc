@@ -64,7 +64,7 @@ bool TriggerText::only_copies_to(const std::string& table) const {
   for (auto word = scanner.next(); !word.empty(); last = std::exchange(word, scanner.next())) {
     const bool is_operator = word.size() == 1 && !sql::is_word_character(word[0]) &&
                              !is_one_of(word, {"(", ")", ",", ".", ";", "="});
-    const bool is_call = word == "(" && !equal_ignoring_case(last, "values") &&
+    const bool is_call = word == "(" && !is_one_of(last, {"values", "coalesce", "ifnull"}) &&
                          to_lower(sql::unquoted(last)) != table;
     if (is_operator || is_call || is_one_of(word, {"select", "case", "and", "or"})) return false;
   }
