@@ -94,6 +94,28 @@ def test_filter_compares_times_whatever_their_form(data):
         grid.click("×")
 
 
+def test_filter_takes_the_last_day_other_zones_and_local_days(data):
+    grid = data("""CREATE TABLE t(n INTEGER PRIMARY KEY, at TEXT); INSERT INTO t(at) VALUES
+        ('2026-05-02 01:00:00+02:00'), ('9999-12-31'), ('2026-05-03 10:00:00+00'),
+        ('2026-05-04 10:00:00 +0000 UTC'), ('2026-05-01 23:00:00-02:00')""", "t")
+    for operator, day, ids in ("<", "9999-12-31", "1345"), ("≥", "2026-05-02", "1234"):
+        grid.filter("at", operator, day)
+        assert (grid.trouble(), grid.column(1)) == ("", list(ids)), operator
+        grid.click("×")
+
+
+def test_date_follows_its_cell_the_newest_rows_or_a_neighbor_of_zeros(data, shared):
+    grid = data("""CREATE TABLE t(created_at INTEGER, expires_at INTEGER, seen_at INTEGER, deleted_at INTEGER);
+        WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 30000) INSERT INTO t
+        SELECT 1777636800, iif(i > 25000, 1777636800000, NULL), iif(i = 1, 1777636800000, 1777636800), 0
+        FROM n""", "t")
+    for column in 2, 3, 4:
+        grid.edit(1, column, "2026-06-01 12:00")
+    grid.save()
+    assert shared.client.rows("SELECT * FROM t LIMIT 1") == [
+        [1777636800, 1780315200000, 1780315200000, 1780315200]]
+
+
 def test_ids_and_durations_get_no_date(data):
     grid = data("""CREATE TABLE t(created_by, response_time_ns, time_ns);
         INSERT INTO t VALUES(712345678, 850000000, 1777636800000000000)""", "t")

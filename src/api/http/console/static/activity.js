@@ -62,6 +62,7 @@ async function refresh() {
     `${time(each.seconds)}, ${each.kind}, ${count(each.runs, "slow run")}, ` +
     `${time(each.total_seconds)} in all, the last one ${time(each.ended_seconds_ago)} ago`, () => makeItem(each.sql)]),
        "No statement took longer than 10 ms in the last hour.");
+  for (const [key, {item}] of shown) if (!item.isConnected) shown.delete(key);
 }
 
 // Returns what begins when the page is opened.

@@ -14,11 +14,12 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
  * @property {boolean} notNull
  * @property {boolean} isKey
  * @property {boolean} isGenerated
- * @property {Content} [content] of its first rows, if it is named like a time or a boolean
+ * @property {Content} [content] of its first and last rows, if it is named like a time or a boolean
  * @property {import("./data_time.js").Unit} [unit] of its numbers, if they are times
  *
  * @typedef {object} Content what a column holds
  * @property {boolean} hasNumbers
+ * @property {boolean} isUnset it has no other values than NULL, 0 and ''
  * @property {import("./data_time.js").Unit[]} units in which some of those would be times
  * @property {string | null} text the start of one that is not empty
  *
@@ -55,7 +56,7 @@ const DESCRIPTIONS = [
     WHERE s.type = 'table' AND s.sql LIKE '%references%' AND k."table" = substr(?, 2) COLLATE NOCASE
     ORDER BY s.name, k.id, k.seq`,
 ];
-const SAMPLED_ROWS = 20000;
+const SAMPLED_ROWS = 10000; // at each end of a table
 const FIRST_PAGE_WAIT_MS = 15000;
 
 /**
@@ -167,12 +168,12 @@ async function readRefusals(name, columns, signal) {
 /**
  * Finds how columns store times and booleans, so that cells, editors and the search agree. A time that is
  * rarely set, such as `deleted_at`, goes by the table's other times of its type.
- * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
+ * @param {Pick<Table, "name" | "key" | "columns">} table @param {AbortSignal} signal
  */
-async function readContents(name, columns, signal) {
+async function readContents({name, key, columns}, signal) {
   const read = columns.filter((each) => isNamedLikeTime(each) || /^BOOL/i.test(each.declared));
   if (!read.length) return;
-  const statements = read.map((each) => selectContent({name}, each, SAMPLED_ROWS));
+  const statements = read.map((each) => selectContent({name, key}, each, SAMPLED_ROWS));
   // The page works without them, and a view may take long.
   const {results} = await run("/db/query?db_timeout=3s", statements, {signal});
   read.forEach((column, i) => {
@@ -182,8 +183,7 @@ async function readContents(name, columns, signal) {
   const times = read.filter(({unit, content}) => unit || parseDate(content?.text ?? ""));
   for (const column of read) {
     const like = times.find(({declared}) => declared === column.declared);
-    const isEmpty = column.content?.text === null && !column.content.hasNumbers;
-    if (like && isEmpty) Object.assign(column, {content: like.content, unit: like.unit});
+    if (like && column.content?.isUnset) Object.assign(column, {content: like.content, unit: like.unit});
   }
 }
 
@@ -225,7 +225,7 @@ export async function readTable(wanted, signal) {
       : `Read-only: ${type === "view" ? "a view" : "this table"} has no key that identifies a row.`;
     Object.assign(whyNot, {insert: reason, update: reason, delete: reason});
   }
-  await readContents(name, columns, signal);
+  await readContents({name, key, columns}, signal);
   const references = referencesOf(foreign);
   const reusesIds =
     !primary.length && columns.some(({isKey}) => isKey) && !/\bKEY\b[^,]*\bAUTOINCREMENT\b/i.test(definition);

@@ -2,7 +2,7 @@
 // The editors of one value: in its cell, and as a field of a row's form. Both keep the value's type.
 
 import {PREFIX_BYTES} from "./data_sql.js";
-import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate, timeText} from "./data_time.js";
+import {inFormOf, inUnit, isNamedLikeTime, isOtherTime, parseDate, timeText, unitOfCell} from "./data_time.js";
 import {asStored, booleanIn, bytesOf, formattedJson, guessType, isNumeric, parse} from "./data_value.js";
 import {button, element, save} from "./page.js";
 
@@ -25,7 +25,8 @@ function converted(column, old, text) {
     return (isBoolean && booleanIn(text, sample)) || text;
   }
   if (old && old.type !== "null" && !isNumeric(old)) return text;
-  if (column.unit && milliseconds !== undefined) return inUnit(milliseconds, column.unit);
+  const unit = unitOfCell(column, old);
+  if (unit && milliseconds !== undefined) return inUnit(milliseconds, unit);
   const isInteger = old?.type === "integer" || column.affinity === "integer" || isBoolean;
   return (isInteger && booleanIn(text)) || text;
 }
@@ -37,7 +38,7 @@ function converted(column, old, text) {
 function typedValue(column, old, input) {
   const text = converted(column, old, input);
   const value = asStored(parse(typeFor(column, old, text), text), column.affinity);
-  const {unit, content} = column;
+  const [unit, content] = [unitOfCell(column, old), column.content];
   const isText = value.type === "text" && old?.type !== "text";
   if (unit && text === input && (isText || isOtherTime(value, [unit]))) {
     throw new Error(`This column holds ${unit}. Enter a date such as 2025-01-01 12:00.`);

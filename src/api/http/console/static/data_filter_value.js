@@ -41,8 +41,8 @@ function textFor({affinity, declared}, sample, operator, text) {
   if (parseDate(sample) !== undefined) {
     if (parseDate(text) === undefined) throw new Error(`${ENTER_DATE}, or use “starts with”. ${AS_TEXT}`);
     // Daylight saving time gives such a column several offsets.
-    if (/[+-](?!00:00)\d\d:\d\d$/.test(sample) && !/(Z|UTC|[+-]\d\d:\d\d)$/.test(text.trim())) {
-      throw new Error(`This column holds local times. Add an offset: 2025-01-01 00:00+01:00. ${AS_TEXT}`);
+    if (/[+-](?!00:00)\d\d:\d\d$/.test(sample) && /^[^:]* ?\d\d:[\d:.]*$/.test(text.trim())) {
+      throw new Error(`This column holds local times. Compare it with a day, or add an offset: +01:00. ${AS_TEXT}`);
     }
     return {...parse("text", text.trim().replace(/ ?UTC$/, "")), isDate: true};
   }

@@ -34,15 +34,18 @@ function like(term, start, text, bind) {
 
 /**
  * Compares times, whatever their form. Other text, such as '', is no time.
- * @param {string} column @param {string} operator @param {Sql} date
+ * @param {string} column @param {string} operator @param {Sql} date @param {boolean} isDay
  */
-function dateCondition(column, operator, date) {
+function dateCondition(column, operator, date, isDay) {
   // These bounds leave room for any time zone, and let an index help.
   const bounds = [
-    ...(["<", "≤", "="].includes(operator) ? [sql`${column} < date(${date}, '+2 days')`] : []),
+    ...(["<", "≤", "="].includes(operator) ? [sql`${column} < coalesce(date(${date}, '+2 days'), 'z')`] : []),
     ...([">", "≥", "="].includes(operator) ? [sql`${column} > date(${date}, '-2 days')`] : []),
   ];
-  return all([...bounds, sql`julianday(rtrim(${column}, ' UTC')) ${COMPARISONS[operator]} julianday(${date})`]);
+  // A day is the one that the text shows. So is a time whose zone SQLite cannot read.
+  const [exact, shown] = [`julianday(${column})`, `julianday(substr(${column}, 1, 19))`];
+  const time = isDay ? `coalesce(${shown}, ${exact})` : `coalesce(${exact}, ${shown})`;
+  return all([...bounds, sql`${time} ${COMPARISONS[operator]} julianday(${date})`]);
 }
 
 /** @param {Table} table @param {Filter} filter @param {Binder} bind */
@@ -50,7 +53,7 @@ function condition(table, {name, operator, value, isDate}, bind) {
   const column = columnOf({name});
   if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
   if (PATTERNS.includes(operator)) return like(column, operator === "contains" ? "%" : "", value.text, bind);
-  if (isDate) return dateCondition(column, operator, bind(value));
+  if (isDate) return dateCondition(column, operator, bind(value), !value.text.includes(":"));
   // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
   if (isUntyped && isNumeric(value) && ["=", "≠"].includes(operator)) {
@@ -181,14 +184,19 @@ export function selectAll(table, place) {
 /**
  * Selects a text of the column, whether it has numbers, and whether it has any in each of `RANGES`. With
  * an index, each of these is one seek.
- * @param {{name: string}} table @param {import("./data_catalog.js").Column} column @param {number} [rowsMax]
+ * @param {Pick<Table, "name" | "key">} table @param {import("./data_catalog.js").Column} column
+ * @param {number} [rowsMax] from each end
  */
 export function selectContent(table, column, rowsMax) {
   const name = columnOf(column);
-  const from = rowsMax ? `(SELECT ${name} FROM ${source(table)} LIMIT ${rowsMax}) AS t` : source(table);
+  const ends = ["", ...table.key.slice(0, 1).map((term) => `ORDER BY ${columnOf(term)} DESC`)].map(
+    (order) => `SELECT * FROM (SELECT ${name} FROM ${source(table)} ${order} LIMIT ${rowsMax})`,
+  );
+  const from = rowsMax ? `(${ends.join(" UNION ALL ")}) AS t` : source(table);
   const rows = `FROM ${from} WHERE ${name}`;
   const numbers = [
     `< '' AND typeof(${name}) <> 'text'`,
+    `< '' AND typeof(${name}) <> 'text' AND ${name} <> 0`,
     ...RANGES.map(
       ({unit, from, to}) =>
         `BETWEEN ${from} AND ${to}${unit === "Julian days" ? ` AND typeof(${name}) = 'real'` : ""}`,
@@ -201,9 +209,10 @@ export function selectContent(table, column, rowsMax) {
 }
 
 /** @param {any[]} row of `selectContent` @returns {import("./data_catalog.js").Content} */
-export const contentOf = ([text, hasNumbers, ...inRange]) => ({
+export const contentOf = ([text, hasNumbers, hasOthersThanZero, ...inRange]) => ({
   text,
   hasNumbers: hasNumbers > 0,
+  isUnset: text === null && !hasOthersThanZero,
   units: RANGES.filter((_, i) => inRange[i]).map(({unit}) => unit),
 });
 

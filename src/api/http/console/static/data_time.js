@@ -1,7 +1,7 @@
 // @ts-check
 // How the Data page recognizes, shows and reads times. Those that are stored as numbers are in UTC.
 
-/** @import {Content} from "./data_catalog.js" */
+/** @import {Column, Content} from "./data_catalog.js" */
 /** @import {Value} from "./data_value.js" */
 /** @typedef {"seconds" | "milliseconds" | "microseconds" | "nanoseconds" | "Julian days"} Unit */
 
@@ -43,15 +43,24 @@ const wordsOf = (name) => name.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase()
 export const isNamedLikeTime = ({name, declared}) =>
   /DATE|TIME/i.test(declared) || (TIME_WORDS.test(wordsOf(name)) && !OTHER_WORDS.test(wordsOf(name)));
 
-/**
- * The one decision whether a column holds times as numbers. It then holds for all of them, also for a birth
- * date before 1980.
- * @param {{name: string, declared: string}} column @param {Content} content @returns {Unit | undefined}
- */
-export function unitOfColumn(column, {units}) {
-  const named = UNIT_WORDS.get(wordsOf(column.name).split("_").at(-1) ?? "") ?? units[0];
-  return units.length === 1 && units[0] === named && isNamedLikeTime(column) ? units[0] : undefined;
+/** @param {{name: string, declared: string}} column @param {Unit | undefined} unit */
+function ifFitsName(column, unit) {
+  const named = UNIT_WORDS.get(wordsOf(column.name).split("_").at(-1) ?? "") ?? unit;
+  return unit === named && isNamedLikeTime(column) ? unit : undefined;
 }
+
+/**
+ * The unit of a column's times, for empty cells and for numbers that do not show it, such as a birth date
+ * before 1980.
+ * @param {{name: string, declared: string}} column @param {Content} content
+ */
+export const unitOfColumn = (column, {units}) => ifFitsName(column, units.length === 1 ? units[0] : undefined);
+
+/**
+ * The unit in which a cell is shown and edited. Its own comes first, because a column may have changed units.
+ * @param {Column} column @param {Value | undefined} value
+ */
+export const unitOfCell = (column, value) => ifFitsName(column, unitOf(value)) ?? column.unit;
 
 /** @param {Value | undefined} value @returns {Unit | undefined} */
 function unitOf(value) {
@@ -76,11 +85,12 @@ export const timeSql = (column, unit) =>
 
 /**
  * Such as "2026-05-01 12:00:00", if the value is a time.
- * @param {{unit?: Unit} | undefined} column @param {Value | undefined} value
+ * @param {Column | undefined} column @param {Value | undefined} value
  */
 export function timeText(column, value) {
-  if (!column?.unit || (value?.type !== "integer" && value?.type !== "real")) return undefined;
-  const {perSecond, epoch} = UNITS[column.unit];
+  const unit = column && unitOfCell(column, value);
+  if (!unit || (value?.type !== "integer" && value?.type !== "real")) return undefined;
+  const {perSecond, epoch} = UNITS[unit];
   const date = new Date(Math.round(((Number(value.text) - epoch) / perSecond) * 1000));
   // 0 mostly stands for "never".
   if (!Number(value.text) || !(date.getUTCFullYear() > 999 && date.getUTCFullYear() <= 9999)) return undefined;
