@@ -22,7 +22,7 @@ bool is_refusal(BytesView error) {
   return error == replica::kCancelled || error == replica::kDoesNotFit;
 }
 
-Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
+Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::uint32_t level) {
   Bytes request;
   const bool is_json = seq % 4 == 0 && !fails_in_part;
   // As a coding agent's write, it runs alone and counts its rows.
@@ -44,7 +44,7 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
     return request;
   }
   // Under another client's name, it stores no row.
-  builder.begin_statement(seq % 8 == 3
+  builder.begin_statement(seq % 8 == 3 && command::has_current_user(level)
                               ? fmt::format("INSERT INTO w(client, seq, r) SELECT ?, ?, random() "
                                             "WHERE current_user() IS {}",
                                             client % kClientsPerMember == 0 ? "'limited'" : "NULL")
@@ -150,11 +150,12 @@ void SimClients::begin(std::uint64_t client) {
                                              .begun_ms = world_.now_ms});
   all_.push_back(write);
   current_[client] = write;
+  const std::uint32_t level = home.database().view().level();
   if (!world_.random.chance(0.4))
-    return write_plain(home, write, insert(client, write->seq, false));
+    return write_plain(home, write, insert(client, write->seq, false, level));
   const bool waits = world_.random.chance(0.5);
   write->fails_in_part = !waits && world_.random.chance(0.1);
-  push(home, write, insert(client, write->seq, write->fails_in_part), waits);
+  push(home, write, insert(client, write->seq, write->fails_in_part, level), waits);
 }
 
 void SimClients::write_plain(SimNode& home, const Shared& write, Bytes request) {
