@@ -20,7 +20,7 @@ Result<JobsFile::Shared> parse_jobs_file(const std::string& copies, const std::s
 }
 
 std::string time_or_nothing(std::optional<WallTime> time) {
-  return time ? history::format_time(history::unix_milliseconds_of(*time)) : "";
+  return time ? history::format_time(unix_milliseconds_of(*time)) : "";
 }
 
 }  // namespace

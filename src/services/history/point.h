@@ -64,6 +64,5 @@ Result<Target> parse_target(std::string_view text, bool is_before,
 
 // "2026-12-26T10:31:07.412Z"
 std::string format_time(std::int64_t unix_milliseconds);
-using rqlite::unix_milliseconds_of;
 
 }  // namespace rqlite::history
