@@ -301,7 +301,8 @@ TEST(FullTextTest, WriteDuringTheUndoEndsAProofThatReliesOnNone) {
 
 TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
   for (const std::string module : {"fts5", "fts4"}) {
-    for (const std::string value : {"new.a", "coalesce(new.a, '')", "new.a || ' tag'"}) {
+    for (const std::string value :
+         {"new.a", "coalesce(new.a, '')", "new.a || ' tag'", "ifnull(new.a, 'tag')"}) {
       Timeline db(fmt::format("CREATE TABLE t (id INTEGER PRIMARY KEY, a);"
                               "CREATE VIRTUAL TABLE f USING {}(a, content=t);"
                               "CREATE TRIGGER i AFTER INSERT ON t BEGIN "
@@ -310,7 +311,7 @@ TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
                               "REPLACE INTO t VALUES (1, 'new')",
                               module, value),
                   {"DROP TABLE f; DROP TABLE t"});
-      const bool adds_text = value.ends_with("tag'");
+      const bool adds_text = value.find("tag") != std::string::npos;
       ASSERT_EQ(db.undo_and_list_conflicts().empty(), !adds_text) << module << value;
       if (adds_text) continue;
       EXPECT_EQ(db.rows("SELECT count(*) FROM f WHERE f MATCH 'new'"), "1");

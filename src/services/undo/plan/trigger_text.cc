@@ -1,5 +1,6 @@
 #include "services/undo/plan/trigger_text.h"
 
+#include <array>
 #include <utility>
 
 #include "common/base/text.h"
@@ -62,9 +63,15 @@ bool TriggerText::only_copies_to(const std::string& table) const {
   sql::Scanner scanner(std::string_view(text).substr(head_.size()));
   std::string_view last;
   for (auto word = scanner.next(); !word.empty(); last = std::exchange(word, scanner.next())) {
+    if (is_one_of(word, {"coalesce", "ifnull"})) {
+      // Only (new.a, '') gives the terms of the column.
+      std::array<std::string_view, 7> call;
+      for (std::string_view& each : call) each = scanner.next();
+      if (call[2] != "." || call[4] != "," || call[5] != "''" || call[6] != ")") return false;
+    }
     const bool is_operator = word.size() == 1 && !sql::is_word_character(word[0]) &&
                              !is_one_of(word, {"(", ")", ",", ".", ";", "="});
-    const bool is_call = word == "(" && !is_one_of(last, {"values", "coalesce", "ifnull"}) &&
+    const bool is_call = word == "(" && !equal_ignoring_case(last, "values") &&
                          to_lower(sql::unquoted(last)) != table;
     if (is_operator || is_call || is_one_of(word, {"select", "case", "and", "or"})) return false;
   }

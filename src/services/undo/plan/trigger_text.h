@@ -18,8 +18,7 @@ class TriggerText {
   [[nodiscard]] const std::string& event() const { return event_; }
   // The definition with only the statements that write to one of `tables`; empty if none does.
   [[nodiscard]] std::string only_for(const Names& tables) const;
-  // Whether it has no condition, and gives the table only whole columns of its row, or literals
-  // in the place of NULL.
+  // Whether it has no condition, and gives the table only whole columns of its row.
   [[nodiscard]] bool only_copies_to(const std::string& table) const;
 
  private:
