@@ -87,8 +87,8 @@ def test_filter_refuses_what_it_cannot_convert(data):
 def test_filter_compares_times_whatever_their_form(data):
     grid = data("""CREATE TABLE t(n INTEGER PRIMARY KEY, at TEXT); INSERT INTO t(at) VALUES
         ('2026-05-01T08:00:00.000Z'), (''), (NULL), ('2026-05-01 23:00:00'), ('2026-05-02 01:00+14:00'),
-        ('2026-05-01 12:00:00 UTC'), ('unknown')""", "t")
-    for operator, ids in ("<", "15"), ("≥", "46"), ("=", "6"), ("≠", "123457"):
+        ('2026-05-01 12:00 UTC'), ('unknown'), ('2026-05-01 12:00:00.250 UTC')""", "t")
+    for operator, ids in ("<", "15"), ("≥", "468"), ("=", "6"), ("≠", "1234578"):
         grid.filter("at", operator, "2026-05-01 12:00")
         assert (grid.trouble(), grid.column(1)) == ("", list(ids)), operator
         grid.click("×")

@@ -43,7 +43,8 @@ function dateCondition(column, operator, date, isDay) {
     ...([">", "≥", "="].includes(operator) ? [sql`${column} > date(${date}, '-2 days')`] : []),
   ];
   // A day is the one that the text shows. So is a time whose zone SQLite cannot read.
-  const [exact, shown] = [`julianday(${column})`, `julianday(substr(${column}, 1, 19))`];
+  const exact = `julianday(rtrim(${column}, ' UTC'))`;
+  const shown = `julianday(substr(${column}, 1, 19))`;
   const time = isDay ? `coalesce(${shown}, ${exact})` : `coalesce(${exact}, ${shown})`;
   return all([...bounds, sql`${time} ${COMPARISONS[operator]} julianday(${date})`]);
 }
