@@ -171,6 +171,7 @@ Status boot_from(Session& session, const std::string& argument) {
     return {Code::kFailed, fmt::format("boot failed, status code: {}, {}",
                                        status_text(response->status), response->body)};
   }
+  session.script().client().own_writes() = {0};  // no earlier write is the last one now
   session.say("Node booted successfully.\n");
   return {};
 }
