@@ -78,6 +78,7 @@ def test_each_long_write_is_whole_or_absent_as_its_client_was_told(home):
         print("stored, absent, unknown:", *map(told.count, [(STATEMENTS,), (0,), (0, STATEMENTS)]))
         check(nodes, told, states)
         ledger.check(nodes.leader().client)
+        nodes.leader().client.must([INSERT, "end"])  # the last DELETE changed nothing, and waits for a change
         wait_until_archived(nodes.leader())
         assert restored(backup[1]) == nodes.leader().client.rows(SELECT)
     finally:

@@ -192,7 +192,10 @@ def test_redirect_without_leader_fails_at_once(trio):
     eventually(lambda: follower.leader_address() == "")
     for count, (method, target, body, _) in enumerate(FOR_THE_LEADER, 1):
         reply = follower.client.send(method, target, body)
-        assert (reply.status, reply.text) == (500, "leader not found\n"), target
+        if target.startswith(("/remove", "/leader")):
+            assert (reply.status, reply.json["error"]) == (503, "leader not found"), target
+        else:
+            assert (reply.status, reply.text) == (500, "leader not found\n"), target
         assert "Location" not in reply.headers
         assert follower.client.send("GET", "/debug/vars?key=http").json["http"][
             "leader_not_found"] == count

@@ -144,8 +144,8 @@ def test_failed_reaping_is_reported(make_member, small_disk):
     ballast.fill(0)
     # These add no rows, so they take the last room in the log.
     for key in (ROW, "x"):
-        while "disk is full" not in leader.client.execute([["DELETE FROM written WHERE key = ?", key]]).text:
-            pass
+        delete = ["DELETE FROM written WHERE key = ?", key]
+        eventually(lambda: "no room for the log" in leader.client.execute([delete]).text, every=0.001)
     copy.kill()
     eventually(lambda: "failed to reap non-voting node 2: " in leader.log())
     ballast.drop()
@@ -259,4 +259,5 @@ def test_leader_serves_reads_while_followers_have_full_disks(make_member, small_
             for level in ("weak", "linearizable"):
                 assert node.client.query(["SELECT 1"], level=level).results[0]["values"] == [[1]]
         assert not strong.done()
-        assert "no majority has stored it in time" in strong.result().text
+        # On a busy machine, the leader has stopped proposing by now, and says so in other words.
+        assert "no majority" in strong.result().json["error"]

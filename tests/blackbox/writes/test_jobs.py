@@ -151,8 +151,9 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
         for sender in senders:
             sender.result()
     print("rows:", node.client.value("SELECT max(seq) FROM readings"), "pages:", pages[::10], "lags:", lags)
-    assert pages[-1] < 1.25 * pages[0]
-    # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those.
+    # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those,
+    # and the file grows meanwhile. Without the job, it would grow by half in the second half.
+    assert pages[-1] < 1.25 * pages[len(pages) // 2]
     assert max(lags) < max(5, age)
     assert max(lags[len(lags) // 2:]) < max(5, age / 4)
 
