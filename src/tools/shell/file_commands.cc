@@ -69,9 +69,7 @@ Status check_that_file_is_whole(const std::string& path) {
 
 // The state of the node, which must have a database.
 Result<JsonDocument> state_of_node(Session& session) {
-  Result<curl::Response> response = session.request({.url = "status"});
-  if (!response.ok()) return response.error();
-  Result<JsonDocument> state = JsonDocument::parse(std::move(response->body));
+  Result<JsonDocument> state = json_in(session.request({.url = "status"}));
   if (state.ok() && (*state)["store"].is_missing()) {
     return Status(Code::kFailed, "unexpected server response: store status not found");
   }

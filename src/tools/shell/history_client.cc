@@ -56,9 +56,7 @@ Result<std::uint64_t> probe_history(NodeClient& node, const HistoryJob& job) {
 void show_job(NodeClient& node, const std::string& path, std::uint64_t after_id,
               terminal::ProgressBar& bar) {
   // After an error, the bar stays as it is: the job's own request reports a failure of the node.
-  Result<curl::Response> response = node.ask_meanwhile(path);
-  if (!response.ok()) return;
-  const Result<JsonDocument> list = JsonDocument::parse(std::move(response->body));
+  const Result<JsonDocument> list = json_in(node.ask_meanwhile(path));
   if (!list.ok()) return;
   for (const JsonView each : (*list)["jobs"].elements()) {
     if (count_of(each["id"]) <= after_id) continue;

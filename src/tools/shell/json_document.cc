@@ -31,6 +31,11 @@ Result<JsonDocument> JsonDocument::parse(Bytes text) {
   return JsonDocument(*view, std::move(owned));
 }
 
+Result<JsonDocument> json_in(Result<curl::Response> response) {
+  if (!response.ok()) return response.error();
+  return JsonDocument::parse(std::move(response->body));
+}
+
 std::string text_of(JsonView value) {
   if (!value.has_value() || value.is_array() || value.is_object()) return "";
   return value.string().value_or(std::string(value.json()));

@@ -9,6 +9,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/curl/client.h"
 #include "common/json/json_view.h"
 
 namespace rqlite::shell {
@@ -28,6 +29,9 @@ class JsonDocument : public JsonView {
 
   std::unique_ptr<const Bytes> text_;
 };
+
+// The body of a response as JSON, or the error of the request.
+Result<JsonDocument> json_in(Result<curl::Response> response);
 
 // A string without its quotes, or a number or boolean as it is written. Empty for other values.
 std::string text_of(JsonView value);

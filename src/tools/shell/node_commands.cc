@@ -14,15 +14,9 @@
 namespace rqlite::shell {
 namespace {
 
-Result<JsonDocument> request_json(Session& session, curl::Request request) {
-  Result<curl::Response> response = session.request(std::move(request));
-  if (!response.ok()) return response.error();
-  return JsonDocument::parse(std::move(response->body));
-}
-
 // Writes the object at `url`, or only its member `key`.
 Status show_object(Session& session, std::string url, const std::string& key = "") {
-  const Result<JsonDocument> object = request_json(session, {.url = std::move(url)});
+  const Result<JsonDocument> object = json_in(session.request({.url = std::move(url)}));
   if (!object.ok()) return object.error();
   NamedValues members = sorted_members(*object);
   if (!key.empty()) std::erase_if(members, [&](const auto& each) { return each.first != key; });
@@ -90,7 +84,7 @@ Status show_nodes(Session& session, const std::string& argument) {
 }
 
 Status show_leader(Session& session, const std::string& /*argument*/) {
-  const Result<JsonDocument> nodes = request_json(session, {.url = "nodes"});
+  const Result<JsonDocument> nodes = json_in(session.request({.url = "nodes"}));
   if (!nodes.ok()) return nodes.error();
   for (const auto& [id, node] : sorted_members(*nodes)) {
     if (text_of(node["leader"]) != "true") continue;
@@ -101,7 +95,8 @@ Status show_leader(Session& session, const std::string& /*argument*/) {
 }
 
 Status show_extensions(Session& session, const std::string& /*argument*/) {
-  const Result<JsonDocument> extensions = request_json(session, {.url = "status?key=extensions"});
+  const Result<JsonDocument> extensions =
+      json_in(session.request({.url = "status?key=extensions"}));
   if (!extensions.ok()) return extensions.error();
   for (const JsonView each : (*extensions)["names"].elements()) session.say(text_of(each) + "\n");
   return {};
@@ -144,7 +139,7 @@ Status check_ready(Session& session, const std::string& /*argument*/) {
 }
 
 Status reap_snapshots(Session& session, const std::string& /*argument*/) {
-  const Result<JsonDocument> counts = request_json(session, {.method = "POST", .url = "reap"});
+  const Result<JsonDocument> counts = json_in(session.request({.method = "POST", .url = "reap"}));
   if (!counts.ok()) return counts.error();
   session.say(fmt::format("snapshots reaped: {}, WALs checkpointed: {}\n",
                           count_of((*counts)["snapshots_reaped"]),

@@ -66,13 +66,6 @@ Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, 
   return refusal(*response);
 }
 
-Result<JsonDocument> queue_object(const QueueTarget& target, const char* method,
-                                  const std::string& rest) {
-  Result<curl::Response> response = ask_queue(target, method, rest);
-  if (!response.ok()) return response.error();
-  return JsonDocument::parse(std::move(response->body));
-}
-
 // Clients choose these strings, so they must neither control a terminal nor forge a line.
 std::string escaped_member(JsonView object, std::string_view name) {
   return terminal::printable_line(text_of(object[name]));
@@ -183,7 +176,7 @@ Status resend_dead_letters(const QueueTarget& target, std::string_view argument)
   const std::optional<LetterChoice> choice = LetterChoice::parse(argument);
   if (!choice) return queue_usage();
   RETURN_IF_ERROR(session.check_may_change_data());
-  const Result<JsonDocument> counts = queue_object(target, "POST", choice->url());
+  const Result<JsonDocument> counts = json_in(ask_queue(target, "POST", choice->url()));
   if (!counts.ok()) return counts.error();
   const std::uint64_t stored = count_of((*counts)["stored"]);
   const std::uint64_t failed = count_of((*counts)["failed"]);
@@ -209,13 +202,13 @@ Status discard_dead_letters(const QueueTarget& target, std::string_view argument
   RETURN_IF_ERROR(session.check_may_change_data());
   if (!target.node_id.empty()) {
     // Release 0.4.0 ignores `node`, and would discard its own letters.
-    const Result<JsonDocument> queue = queue_object(target, "GET", "?");
+    const Result<JsonDocument> queue = json_in(ask_queue(target, "GET", "?"));
     if (!queue.ok()) return queue.error();
     if ((*queue)["node"].is_missing())
       return invalid("--node needs a newer release of rqlite++: connect to " + target.name() +
                      " itself");
   }
-  const Result<JsonDocument> counts = queue_object(target, "DELETE", choice->url());
+  const Result<JsonDocument> counts = json_in(ask_queue(target, "DELETE", choice->url()));
   if (!counts.ok()) return counts.error();
   const std::uint64_t removed = count_of((*counts)["removed"]);
   if (removed == 0) return choice->not_found_on(target.name());
@@ -262,7 +255,7 @@ std::string queue_text(JsonView queue) {
 Status show_queue_state(const QueueTarget& target, const std::string& number) {
   if (!number.empty() && !to_number(number)) return invalid("invalid sequence number: " + number);
   const Result<JsonDocument> state =
-      queue_object(target, "GET", number.empty() ? "?all" : "?sequence_number=" + number);
+      json_in(ask_queue(target, "GET", number.empty() ? "?all" : "?sequence_number=" + number));
   if (!state.ok()) return state.error();
   target.session.say(number.empty() ? queue_text(*state) : key_value_text(sorted_members(*state)));
   return {};
