@@ -89,8 +89,7 @@ Status dry_run(Session& session, const std::string& argument) {
     return invalid("nothing was run: the node has an earlier release, without dry runs");
   }
   if (response->status / 100 != 2) {
-    response->body = std::string(trimmed(response->body));
-    return refusal(*response);
+    return refusal(response->status, trimmed(response->body));
   }
   return show_dry_run(session, std::move(response->body));
 }

@@ -22,16 +22,15 @@ std::string jobs_path(const HistoryJob& job) {
   return job.is_local ? "db/history/jobs?noleader" : "db/history/jobs";
 }
 
-Status job_refusal(curl::Response response, std::string_view other_permission) {
+Status job_refusal(const curl::Response& response, std::string_view other_permission) {
   if (response.status == 401) {
     return invalid(other_permission.empty()
                        ? "unauthorized: this needs the permission history"
                        : fmt::format("unauthorized: this needs the permissions history and {}",
                                      other_permission));
   }
-  response.body = terminal::printable_line(trimmed(response.body));
-  return response.status == 400 && !response.body.empty() ? invalid(response.body)
-                                                          : refusal(response);
+  const std::string why = terminal::printable_line(trimmed(response.body));
+  return response.status == 400 && !why.empty() ? invalid(why) : refusal(response.status, why);
 }
 
 // Finds a host that answers. Returns the id of its newest job, or 0.
@@ -39,7 +38,7 @@ Result<std::uint64_t> probe_history(NodeClient& node, const HistoryJob& job) {
   Result<curl::Response> response = node.send({.url = jobs_path(job)});
   if (!response.ok()) return Status(Code::kFailed, response.error().text());
   if (response->status != 200 && response->status != 404) {
-    return job_refusal(*std::move(response), job.other_permission);
+    return job_refusal(*response, job.other_permission);
   }
   const Result<JsonDocument> list = JsonDocument::parse(std::move(response->body));
   if (!list.ok() || (*list)["jobs"].is_missing()) {
@@ -95,7 +94,7 @@ Result<curl::Response> run_job(NodeClient& node, HistoryJob job) {
   }
   const int status = response->status;
   if (status == 200 || (job.writes && status == 409)) return response;
-  const Status why = job_refusal(*std::move(response), job.other_permission);
+  const Status why = job_refusal(*response, job.other_permission);
   // A proxy may send any of these after the node has received the request.
   return job.writes && status >= 500 ? Status(Code::kUnknown, why.text()) : why;
 }

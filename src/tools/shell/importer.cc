@@ -292,8 +292,7 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
                         response.error().text(), lines.front(), lines.back())};
   }
   if (response->status != 200) {
-    response->body = trimmed(response->body);
-    return refusal(*response);
+    return refusal(response->status, trimmed(response->body));
   }
   std::set<std::size_t> failed;
   if (response->body.find("\"error\"") != Bytes::npos) {

@@ -173,10 +173,9 @@ Status change_leader(Session& session, const std::string& argument) {
     request.headers = kJsonBody;
     request.body = json_with_id(argument);
   }
-  Result<curl::Response> response = session.request_any(std::move(request));
+  const Result<curl::Response> response = session.request_any(std::move(request));
   if (!response.ok() || response->status == 200) return response.status();
-  response->body = error_in(response->body);
-  return refusal(*response);
+  return refusal(response->status, error_in(response->body));
 }
 
 }  // namespace rqlite::shell

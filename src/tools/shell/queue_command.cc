@@ -62,8 +62,7 @@ Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, 
   if (response->status == 200) return response;
   const Result<JsonDocument> counts = JsonDocument::parse(response->body);
   if (response->status == 503 && counts.ok() && !(*counts)["stored"].is_missing()) return response;
-  response->body = trimmed(response->body);
-  return refusal(*response);
+  return refusal(response->status, trimmed(response->body));
 }
 
 // Clients choose these strings, so they must neither control a terminal nor forge a line.

@@ -28,7 +28,7 @@ constexpr std::string_view kWouldWrite = "attempt to change database via query o
 
 Result<output::SqlResponse> parse_results(Result<curl::Response> response) {
   if (!response.ok()) return response.error();
-  if (response->status != kStatusOk) return refusal(*response);
+  if (response->status != kStatusOk) return refusal(response->status, response->body);
   const std::string start = response->body.substr(0, 200);
   Result<output::SqlResponse> parsed = output::SqlResponse::parse(std::move(response->body));
   if (parsed.ok()) return parsed;
@@ -53,9 +53,8 @@ std::uint64_t raft_index_of(const Result<curl::Response>& response) {
 
 }  // namespace
 
-Status refusal(const curl::Response& response) {
-  return {Code::kFailed,
-          fmt::format("server responded with {}: {}", status_text(response.status), response.body)};
+Status refusal(int status, std::string_view why) {
+  return {Code::kFailed, fmt::format("server responded with {}: {}", status_text(status), why)};
 }
 
 Status past_is_read_only() {
@@ -211,7 +210,7 @@ ScriptClient::Response ScriptClient::call(const std::string& action, std::string
   const bool tells_state = status == kStatusOk || status == kStatusNotFound ||
                            status == kStatusConflict || status == kStatusNotCommitted;
   Response parsed = output::SqlResponse::parse(response->body);
-  if (!parsed.ok()) return refusal(*response);
+  if (!parsed.ok()) return refusal(response->status, response->body);
   if (!tells_state) return Status(Code::kFailed, parsed->error);
   transaction_ = parsed->transaction;
   return parsed;

@@ -106,7 +106,7 @@ class ScriptClient {
 };
 
 // The error for a response with this status: "server responded with 503 Service Unavailable: …".
-Status refusal(const curl::Response& response);
+Status refusal(int status, std::string_view why);
 
 // The error for a write while `.at` is set.
 Status past_is_read_only();

@@ -246,8 +246,7 @@ Result<curl::Response> Session::request_any(curl::Request request, NodeClient::L
 Result<curl::Response> Session::request(curl::Request request) {
   Result<curl::Response> response = request_any(std::move(request));
   if (response.ok() && response->status / 100 != 2) {
-    response->body = trimmed(response->body);
-    return refusal(*response);
+    return refusal(response->status, trimmed(response->body));
   }
   return response;
 }

@@ -67,18 +67,17 @@ class LiveQuery {
       node_.resume();
       return "the node does not respond";
     }
-    if (response.ok()) return reason_of(*std::move(response));
+    if (response.ok()) return reason_of(*response);
     if (response.error().code() == Code::kTooLarge) outcome_ = response.error();
     return response.error().text();
   }
 
-  std::string reason_of(curl::Response response) {
+  std::string reason_of(const curl::Response& response) {
     constexpr int kNoRights = 401;
     constexpr int kNoRoute = 404;
     has_answer_ = true;
     if (response.status / 100 == 2) return "the stream has ended";
-    response.body = std::string(trimmed(response.body));
-    Status error = refusal(response);
+    Status error = refusal(response.status, trimmed(response.body));
     if (response.status == kNoRights) {
       error = invalid("unauthorized: .watch needs a user with the permission query or limited");
     } else if (response.status == kNoRoute) {
