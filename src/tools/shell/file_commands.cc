@@ -21,18 +21,8 @@ namespace rqlite::shell {
 namespace {
 
 constexpr int kContentTooLarge = 413;
+constexpr const char* kBinaryType = "application/octet-stream";
 constexpr std::string_view kSqliteHeader("SQLite format 3\0", 16);
-
-// An upload of a file, followed by `tail`.
-curl::Upload upload_of(File& file, std::uint64_t size, std::string tail) {
-  const std::uint64_t total = size + tail.size();
-  return {[&file, size, tail = std::move(tail)](std::uint64_t offset, char* to,
-                                                std::size_t bytes) -> Result<std::size_t> {
-            if (offset >= size) return tail.copy(to, bytes, offset - size);
-            return file.read(offset, to, std::min<std::uint64_t>(bytes, size - offset));
-          },
-          total};
-}
 
 struct InputFile {
   std::unique_ptr<File> file;
@@ -55,6 +45,23 @@ Result<InputFile> open_input(const std::string& path) {
       input.file->read(*size - input.end.size(), input.end.data(), input.end.size());
   if (!last.ok()) return last.error();
   return input;
+}
+
+// Posts the file, followed by `tail`, and shows the progress.
+Result<curl::Response> send_file(Session& session, const char* url, const char* content_type,
+                                 const InputFile& input, const std::string& tail = "") {
+  const auto read = [&](std::uint64_t offset, char* to, std::size_t bytes) -> Result<std::size_t> {
+    if (offset >= input.size) return tail.copy(to, bytes, offset - input.size);
+    return input.file->read(offset, to, std::min<std::uint64_t>(bytes, input.size - offset));
+  };
+  terminal::ProgressBar progress("sending");
+  return session.request_any(
+      {.method = "POST",
+       .url = url,
+       .headers = {{"Content-Type", content_type}},
+       .upload = curl::Upload{read, input.size + tail.size()},
+       .on_progress = [&](const curl::Progress& now) { progress.show(now.sent, now.to_send); }},
+      NodeClient::Limit::kNone);
 }
 
 // kInvalid if a database has changes that are not in its file yet: they are in a second file while
@@ -155,15 +162,7 @@ Status boot_from(Session& session, const std::string& argument) {
   }
   RETURN_IF_ERROR(check_that_file_is_whole(path));
   RETURN_IF_ERROR(state_of_node(session).status());
-  terminal::ProgressBar progress("sending");
-  const Result<curl::Response> response = session.request_any(
-      {.method = "POST",
-       .url = "boot",
-       .headers = {{"Content-Type", "application/octet-stream"}},
-       .upload = upload_of(*input->file, input->size, ""),
-       .on_progress = [&](const curl::Progress& now) { progress.show(now.sent, now.to_send); }},
-      NodeClient::Limit::kNone);
-  progress.clear();
+  const Result<curl::Response> response = send_file(session, "boot", kBinaryType, *input);
   if (!response.ok()) return response.error();
   if (response->status != 200) {
     return {Code::kFailed, fmt::format("boot failed, status code: {}, {}",
@@ -185,16 +184,10 @@ Status restore_from(Session& session, const std::string& argument) {
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
   const Result<JsonDocument> state = state_of_node(session);
   if (!state.ok()) return state.error();
-  terminal::ProgressBar progress("sending");
-  Result<curl::Response> response = session.request_any(
-      {.method = "POST",
-       .url = is_database ? "db/load" : "db/load?raft_index=",
-       .headers = {{"Content-Type", is_database ? "application/octet-stream" : "text/plain"}},
-       .upload =
-           upload_of(*input->file, input->size, is_database ? "" : restore_setting(*state, *input)),
-       .on_progress = [&](const curl::Progress& now) { progress.show(now.sent, now.to_send); }},
-      NodeClient::Limit::kNone);
-  progress.clear();
+  Result<curl::Response> response = is_database
+                                        ? send_file(session, "db/load", kBinaryType, *input)
+                                        : send_file(session, "db/load?raft_index=", "text/plain",
+                                                    *input, restore_setting(*state, *input));
   if (!response.ok()) return response.error();
   if (response->status != 200) {
     if (response->status == kContentTooLarge) {
