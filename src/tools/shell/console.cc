@@ -21,15 +21,6 @@ void Console::Escaping::write(std::string_view text) {
   out_.write(is_terminal_ && !terminal::is_printable(text) ? terminal::printable(text) : text);
 }
 
-struct Console::OpenFile {
-  explicit OpenFile(std::FILE* opened) : stream(opened), sink(opened) {}
-  ~OpenFile() { (void)std::fclose(stream); }
-  OpenFile(const OpenFile&) = delete;
-
-  std::FILE* const stream;
-  StreamSink sink;
-};
-
 Console::Console(output::TextSink& out, output::TextSink& errors, bool is_terminal)
     : out_(out), errors_(errors), is_terminal_(is_terminal), terminal_or_pipe_(out, is_terminal) {}
 
@@ -72,7 +63,7 @@ void Console::write_rows(const std::function<void(output::TextSink&)>& write, bo
 Status Console::turn_results_to(const std::string& path) {
   std::FILE* const opened = std::fopen(path.c_str(), "we");
   if (opened == nullptr) return status_from_errno("open " + path, errno);
-  file_ = std::make_shared<OpenFile>(opened);
+  file_.emplace(OpenFile{{opened, &std::fclose}, StreamSink(opened)});
   return {};
 }
 

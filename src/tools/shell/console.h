@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -79,13 +80,16 @@ class Console {
     output::TextSink& out_;
     const bool is_terminal_;
   };
-  struct OpenFile;
+  struct OpenFile {
+    std::unique_ptr<std::FILE, int (*)(std::FILE*)> stream;
+    StreamSink sink;
+  };
 
   output::TextSink& out_;
   output::TextSink& errors_;
   const bool is_terminal_;
   Escaping terminal_or_pipe_;
-  std::shared_ptr<OpenFile> file_;  // null: results go to standard output
+  std::optional<OpenFile> file_;  // nullopt: results go to standard output
   std::string pager_;
 };
 
