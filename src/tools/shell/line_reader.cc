@@ -26,17 +26,12 @@ bool has_unquoted_return(std::string_view text) {
 Result<std::optional<std::string>> LineReader::next() {
   while (true) {
     const std::size_t end = text_.find('\n', searched_);
-    if (end != Bytes::npos) {
+    if (end != Bytes::npos || (is_complete_ && has_text())) {
       std::string line = text_.substr(begin_, end - begin_);
-      begin_ = searched_ = end + 1;
+      begin_ = searched_ = end == Bytes::npos ? text_.size() : end + 1;
       return std::optional(std::move(line));
     }
-    if (is_complete_) {
-      if (begin_ == text_.size()) return std::optional<std::string>();
-      std::string line = text_.substr(begin_);
-      begin_ = searched_ = text_.size();
-      return std::optional(std::move(line));
-    }
+    if (is_complete_) return std::optional<std::string>();
     RETURN_IF_ERROR(failure_);
     searched_ = text_.size();
     RETURN_IF_ERROR(read_more());
