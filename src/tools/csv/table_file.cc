@@ -119,29 +119,28 @@ Status TableFile::look_at_rows(const std::vector<std::string>& nulls,
                                const std::function<Status(std::uint64_t bytes)>& on_read) {
   RowReader reader = rows(on_read);
   Row row;
+  // Of the first rows: fields after a separator.
+  std::size_t fields_after_blank = 0;
+  std::size_t fields_without_blank = 0;
   while (true) {
     const Result<bool> has_row = reader.next(row);
     if (!has_row.ok()) return has_row.error();
     if (!*has_row) break;
     if (survey_.first_rows.size() < kFirstRows) {
       survey_.first_rows.emplace_back(row.fields.begin(), row.fields.end());
-      look_for_blanks(row);
+      for (std::size_t i = 1; i < row.fields.size(); i++) {
+        if (row.fields[i].empty() || row.are_quoted[i]) continue;
+        (row.fields[i].front() == ' ' ? fields_after_blank : fields_without_blank)++;
+      }
     }
     for (std::size_t i = 0; !nulls.empty() && i < row.fields.size(); i++) {
       survey_.has_plain_null |= !row.are_quoted[i] && std::ranges::count(nulls, row.fields[i]) > 0;
     }
   }
-  survey_.has_blanks_after_separators = fields_after_blank_ > 1 && fields_without_blank_ == 0;
+  survey_.has_blanks_after_separators = fields_after_blank > 1 && fields_without_blank == 0;
   survey_.usual_fields = most_frequent_size(survey_.first_rows);
   survey_.undoubled_quote_line = reader.undoubled_quote_line();
   return {};
-}
-
-void TableFile::look_for_blanks(const Row& row) {
-  for (std::size_t i = 1; i < row.fields.size(); i++) {
-    if (row.fields[i].empty() || row.are_quoted[i]) continue;
-    (row.fields[i].front() == ' ' ? fields_after_blank_ : fields_without_blank_)++;
-  }
 }
 
 RowReader TableFile::rows(std::function<Status(std::uint64_t bytes)> on_read) const {

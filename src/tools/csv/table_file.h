@@ -60,16 +60,12 @@ class TableFile {
   explicit TableFile(std::unique_ptr<File> file) : file_(std::move(file)) {}
   Status find_encoding(std::optional<Encoding> known);
   Status find_separator(std::optional<char> known);
-  void look_for_blanks(const Row& row);
   Status look_at_rows(const std::vector<std::string>& nulls,
                       const std::function<Status(std::uint64_t bytes)>& on_read);
 
   std::unique_ptr<File> file_;
   std::uint64_t bytes_ = 0;
   Survey survey_;
-  // Of the first rows: fields after a separator.
-  std::size_t fields_after_blank_ = 0;
-  std::size_t fields_without_blank_ = 0;
 };
 
 }  // namespace rqlite::csv
