@@ -124,7 +124,6 @@ void RowReader::parse_plain(char*& at, const char* end) {
 bool RowReader::parse_quoted(char*& at, char* end) {
   open_quote_ = at;
   Field field{at + 1, end, true, false};
-  bool has_undoubled = false;
   for (at++;; at++) {
     at = static_cast<char*>(std::memchr(at, '"', static_cast<std::size_t>(end - at)));
     if (at == nullptr) return false;
@@ -141,10 +140,9 @@ bool RowReader::parse_quoted(char*& at, char* end) {
       break;
     }
     if (after == end) return false;
-    has_undoubled = true;
+    has_undoubled_quote_ = true;
   }
   open_quote_ = nullptr;
-  has_undoubled_quote_ |= has_undoubled;
   lines_in_quotes_ +=
       line_ends_in({field.begin, static_cast<std::size_t>(field.end - field.begin)});
   fields_.push_back(field);
