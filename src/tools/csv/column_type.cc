@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -15,9 +14,8 @@ namespace rqlite::csv {
 namespace {
 
 bool survives_as_integer(std::string_view text) {
-  std::int64_t number = 0;
-  (void)std::from_chars(text.data(), text.data() + text.size(), number);
-  return std::to_string(number) == text;
+  const auto number = to_number<std::int64_t>(text);
+  return number && std::to_string(*number) == text;
 }
 
 bool survives_as_real(std::string_view text) {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <deque>
 #include <map>
@@ -32,10 +31,7 @@ std::string counted_rows(std::uint64_t rows) {
 // What a column with a numeric type makes of a number.
 std::string stored_number(std::string_view text) {
   const std::string_view number = trimmed(text, " +");
-  std::int64_t whole = 0;
-  const char* const end = number.data() + number.size();
-  const auto [stop, error] = std::from_chars(number.data(), end, whole);
-  if (error == std::errc() && stop == end) return std::to_string(whole);
+  if (const auto whole = to_number<std::int64_t>(number)) return std::to_string(*whole);
   return fmt::format("{}", std::strtod(std::string(number).c_str(), nullptr));
 }
 

@@ -122,11 +122,10 @@ Status list_dead_letters(const QueueTarget& target, std::string_view argument) {
   const std::size_t statements_max =
       session.console().results_are_for_terminal() ? kStatementsListed : SIZE_MAX;
   for (std::uint64_t i = 0; i < limit && !lines.empty(); i++) {
-    const std::string_view line = lines.substr(0, lines.find('\n'));
-    const Result<JsonDocument> letter = JsonDocument::parse(Bytes(line));
+    const Result<JsonDocument> letter = JsonDocument::parse(Bytes(take_until(lines, '\n')));
     if (!letter.ok()) return letter.error();
     session.console().results().write(letter_text(*letter, statements_max));
-    lines = trimmed(lines.substr(line.size()));
+    lines = trimmed(lines);
   }
   if (!lines.empty()) session.say("There are more. .queue failed N lists the first N.\n");
   return {};

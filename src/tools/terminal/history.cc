@@ -1,10 +1,11 @@
 #include "tools/terminal/history.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <utility>
+
+#include "common/base/text.h"
 
 namespace rqlite::terminal {
 
@@ -17,10 +18,7 @@ History::History(std::string path, std::size_t entries_max)
 std::size_t History::limit_of(const char* value) {
   constexpr std::size_t kDefault = 100;
   if (value == nullptr) return kDefault;
-  const std::string_view text(value);
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return kDefault;
+  const std::int64_t number = to_number<std::int64_t>(value).value_or(kDefault);
   return static_cast<std::size_t>(std::max<std::int64_t>(number, 0));
 }
 
