@@ -150,9 +150,7 @@ Bytes encode_base(const Base& base) {
   for (const std::string& each : base.engine.extensions) {
     writer.add_string(BaseField::kExtension, each);
   }
-  Bytes block;
-  append_block(block, {BlockKind::kStart, base.index, base.unix_milliseconds, body});
-  return block;
+  return encode_block({BlockKind::kStart, base.index, base.unix_milliseconds, body});
 }
 
 Result<Base> decode_base(const Block& block) {

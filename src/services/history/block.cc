@@ -25,9 +25,7 @@ Bytes encode_header(const Block& block) {
   return header + fields;
 }
 
-void append_block(Bytes& to, const Block& block) {
-  to.append(encode_header(block)).append(block.body);
-}
+Bytes encode_block(const Block& block) { return encode_header(block) + Bytes(block.body); }
 
 Result<BlockHeader> decode_header(BytesView bytes) {
   if (bytes.size() < kBlockHeaderBytes) return truncated_block();

@@ -37,7 +37,7 @@ struct Block {
 };
 
 Bytes encode_header(const Block& block);
-void append_block(Bytes& to, const Block& block);
+Bytes encode_block(const Block& block);
 
 struct BlockHeader {
   Block block;  // without its body

@@ -91,10 +91,8 @@ Status Folder::keep_tail(std::shared_ptr<const Tail> tail) {
   for (const BlockReader::Place& place : tail->blocks) {
     const Result<Block> block = from.read(place);
     if (!block.ok()) return block.error();
-    Bytes bytes;
-    append_block(bytes, *block);
     blocks.push_back({place.header, blocks.empty() ? start.size() : blocks.back().end()});
-    RETURN_IF_ERROR((*file)->write(blocks.back().offset, bytes));
+    RETURN_IF_ERROR((*file)->write(blocks.back().offset, encode_block(*block)));
   }
   RETURN_IF_ERROR((*file)->sync_data());
   RETURN_IF_ERROR(files_.rename(path + ".new", path));

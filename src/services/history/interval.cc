@@ -12,9 +12,7 @@ namespace rqlite::history {
 Bytes Seal::encode() const {
   Bytes body(1, static_cast<char>(lineage));
   append_number(body, last);
-  Bytes block;
-  append_block(block, {BlockKind::kSeal, index, unix_milliseconds, body});
-  return block;
+  return encode_block({BlockKind::kSeal, index, unix_milliseconds, body});
 }
 
 Result<Seal> Seal::decode(const Block& block) {
