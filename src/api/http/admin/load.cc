@@ -185,7 +185,7 @@ void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalN
   }
   Bytes().swap(*sql);  // the encoded request has a copy
   node.database().write(std::move(parsed.encoded),
-                        make_write_reply(options, reply, served_by, std::move(on_rejected)));
+                        make_write_reply({options, reply, served_by, std::move(on_rejected)}));
 }
 
 // The body of a request that has passed refuses_upload().

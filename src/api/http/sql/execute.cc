@@ -92,8 +92,8 @@ void execute_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   if (!encoded) return;
   const Nanos timeout = request.parameters.duration("db_timeout", {});
   net::Reply& client = *reply;
-  auto callback = make_write_reply(options, std::move(reply), node.served_by(request),
-                                   std::move(attempt.on_rejected));
+  auto callback = make_write_reply(
+      {options, std::move(reply), node.served_by(request), std::move(attempt.on_rejected)});
   if (requests::is_of_reader(*encoded)) {
     execution::Query query{.request = *std::move(encoded), .level = execution::Level::kWeak};
     query.timeout = timeout;
@@ -114,12 +114,8 @@ bool refuses_execute(LocalNode& node, net::Request&, net::Reply& reply) {
 
 }  // namespace
 
-std::unique_ptr<replica::WriteCallback> make_write_reply(RequestOptions options,
-                                                         std::shared_ptr<net::Reply> reply,
-                                                         const std::string& served_by,
-                                                         OnRejected on_rejected) {
-  return std::make_unique<WriteReply>(
-      Recipient{options, std::move(reply), served_by, std::move(on_rejected)});
+std::unique_ptr<replica::WriteCallback> make_write_reply(Recipient to) {
+  return std::make_unique<WriteReply>(std::move(to));
 }
 
 Operation execute_operation() {

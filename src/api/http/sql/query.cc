@@ -182,9 +182,7 @@ class UnifiedClient final : public requests::Client {
   std::unique_ptr<execution::QuerySink> reads() override {
     return std::make_unique<QueryReply>(to_);
   }
-  std::unique_ptr<replica::WriteCallback> writes() override {
-    return make_write_reply(to_.options, to_.reply, to_.served_by, to_.on_rejected);
-  }
+  std::unique_ptr<replica::WriteCallback> writes() override { return make_write_reply(to_); }
   std::stop_token watch() override { return net::watch_client(*to_.reply); }
   void post(UniqueFunction<void()> work) override { to_.reply->post(std::move(work)); }
 
