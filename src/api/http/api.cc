@@ -437,6 +437,14 @@ namespace {
 // forwarding node decides whether to retry.
 net::Response not_open_to_nodes() { return peer::failure({Code::kUnavailable, "store not open"}); }
 
+// The answer for a request whose password is not checked now; nullopt if it waits for that.
+std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
+  if (outcome == auth::Gate::Queueing::kWaits) return std::nullopt;
+  net::Response response = retry_later("too many passwords wait to be checked");
+  if (outcome == auth::Gate::Queueing::kClientHasTooMany) response.status = 429;
+  return response;
+}
+
 }  // namespace
 
 void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
@@ -449,32 +457,15 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
   const std::optional<auth::Login> login =
       gate_.asks_for_credentials() ? login_of(request) : std::nullopt;
   const auth::Decision decision = gate_.check(request.client, login, route->needed);
-  if (login && decision.verdict == auth::Decision::Verdict::kNeedsHashing) {
-    return handle_when_hashed(*route, *login, std::move(request), std::move(reply));
+  if (!login || decision.verdict != auth::Decision::Verdict::kNeedsHashing) {
+    return decided(*route, decision, std::move(request), std::move(reply));
   }
-  decided(*route, decision, std::move(request), std::move(reply));
-}
-
-namespace {
-
-// The answer for a request whose password is not checked now; nullopt if it waits for that.
-std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
-  if (outcome == auth::Gate::Queueing::kWaits) return std::nullopt;
-  net::Response response = retry_later("too many passwords wait to be checked");
-  if (outcome == auth::Gate::Queueing::kClientHasTooMany) response.status = 429;
-  return response;
-}
-
-}  // namespace
-
-void Api::handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
-                             std::shared_ptr<net::Reply> reply) {
   const auto waiting = make_pending(node_, std::move(request), reply);
   const auth::Gate::Queueing outcome =
-      gate_.verify(waiting->request().client, login, route.needed,
-                   [this, &route, waiting, reply](const auth::Decision& decision) {
-                     reply->post([this, &route, waiting, reply, decision] {
-                       decided(route, decision, std::move(waiting->request()), reply);
+      gate_.verify(waiting->request().client, *login, route->needed,
+                   [this, route, waiting, reply](const auth::Decision& verified) {
+                     reply->post([this, route, waiting, reply, verified] {
+                       decided(*route, verified, std::move(waiting->request()), reply);
                      });
                    });
   if (std::optional<net::Response> answer = too_many(outcome)) reply->send(std::move(*answer));

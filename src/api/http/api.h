@@ -93,8 +93,6 @@ class Api final : public net::Handler, private LocalNode::Users {
   // `too_large` is the refusal for a request that is allowed.
   Admission admission(const Route& route, const auth::Decision& decision, const Caller& caller,
                       std::optional<net::Response> too_large);
-  void handle_when_hashed(const Route& route, const auth::Login& login, net::Request request,
-                          std::shared_ptr<net::Reply> reply);
 
   const OriginPolicy origins_;
   auth::Gate gate_;
