@@ -10,22 +10,14 @@
 #include "services/history/service.h"
 
 namespace rqlite::http {
-namespace {
-
-std::map<std::string, std::vector<std::string>> children_by_parent(
-    const sqlite::ChangeReport::References& references) {
-  std::map<std::string, std::vector<std::string>> children;
-  for (const auto& [parent, child] : references) children[parent].push_back(child);
-  return children;
-}
-
-}  // namespace
 
 void add_changes(const LocalNode& node, const sqlite::ChangeReport& report,
                  results::ResultsJson::Envelope& envelope) {
   envelope.changes = report.tables;
   envelope.schema_changed = report.schema_changed;
-  for (const auto& [parent, children] : children_by_parent(report.orphaned)) {
+  std::map<std::string, std::vector<std::string>> children_of;
+  for (const auto& [parent, child] : report.orphaned) children_of[parent].push_back(child);
+  for (const auto& [parent, children] : children_of) {
     envelope.warnings.push_back(
         fmt::format("Foreign keys are off, so no cascade runs. Rows of {} keep referring to the "
                     "old keys of {}, "
