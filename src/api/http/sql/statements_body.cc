@@ -117,7 +117,6 @@ class StatementsParser::Impl {
   bool parse_bytes(ondemand::array array, Value& to);
   bool parse_byte(ondemand::value value, Bytes& to);
   bool parse_string(ondemand::value& value, Bytes& to);
-  bool is_null(ondemand::value value);
   bool is_scalar(ondemand::value value, json_type type);
 
   ondemand::parser parser_;
@@ -249,7 +248,7 @@ bool StatementsParser::Impl::parse_value(ondemand::value& value, Value& to) {
   if (value.type().get(type) != simdjson::SUCCESS) return syntax();
   switch (type) {
     case json_type::null:
-      if (!is_null(value)) return syntax();
+      if (!is_scalar(value, type)) return syntax();
       to.view = sqlite::ValueView::null();
       return true;
     case json_type::boolean: {
@@ -336,10 +335,6 @@ bool StatementsParser::Impl::parse_string(ondemand::value& value, Bytes& to) {
   return decode_json_string(raw.raw(), to) ? true : syntax();
 }
 
-bool StatementsParser::Impl::is_null(ondemand::value value) {
-  return trimmed(value.raw_json_token()) == "null";
-}
-
 // Whether a value that begins like a number, a boolean or null is one to its end. Always true for
 // other types: they are refused anyway, so their contents do not matter.
 bool StatementsParser::Impl::is_scalar(ondemand::value value, json_type type) {
@@ -351,7 +346,7 @@ bool StatementsParser::Impl::is_scalar(ondemand::value value, json_type type) {
       return trimmed(value.raw_json_token()) == "true" ||
              trimmed(value.raw_json_token()) == "false";
     case json_type::null:
-      return is_null(value);
+      return trimmed(value.raw_json_token()) == "null";
     default:
       return true;
   }
