@@ -1,6 +1,5 @@
 #include "api/http/local_node.h"
 
-#include <chrono>
 #include <utility>
 
 #include "common/base/text.h"
@@ -36,13 +35,9 @@ std::shared_ptr<Upload> LocalNode::new_upload() {
   return std::make_shared<Upload>(uploads_, directory().files(), directory().scratch_path());
 }
 
-void LocalNode::note_backup() {
-  last_backup_ = std::chrono::nanoseconds(clock_.wall_now().time_since_epoch()).count();
-}
-
 std::optional<WallTime> LocalNode::last_backup() const {
-  const std::int64_t at = last_backup_;
-  return at == 0 ? std::nullopt : std::optional(WallTime(std::chrono::nanoseconds(at)));
+  const WallTime at = last_backup_;
+  return at == WallTime() ? std::nullopt : std::optional(at);
 }
 
 }  // namespace rqlite::http

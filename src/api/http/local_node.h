@@ -1,7 +1,6 @@
 #pragma once
 
 #include <atomic>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -200,7 +199,7 @@ class LocalNode {
   }
 
   // The end of the last successful /db/backup.
-  void note_backup();
+  void note_backup() { last_backup_ = clock_.wall_now(); }
   [[nodiscard]] std::optional<WallTime> last_backup() const;
 
  private:
@@ -212,7 +211,7 @@ class LocalNode {
   net::WebSockets websockets_{options_.websockets};
   Counters counters_;
   Activity activity_;
-  std::atomic<std::int64_t> last_backup_{0};  // nanoseconds since 1970; 0: none
+  std::atomic<WallTime> last_backup_{WallTime()};  // the epoch: none
   Worker uploads_{"uploads"};
   // These three are constant once is_open_ is set.
   std::optional<Parts> parts_;
