@@ -39,14 +39,11 @@ bool is_own(std::string_view origin, const net::Headers& headers) {
   return false;
 }
 
-bool is_any(const Values& values, std::string_view wanted) {
-  return std::ranges::any_of(values, [&](std::string_view value) { return value == wanted; });
-}
-
 // Whether the user followed a link, so that the response becomes a page of its own.
 bool is_link(const net::Request& request) {
-  return request.method == "GET" && is_any(request.headers->values("Sec-Fetch-Mode"), "navigate") &&
-         is_any(request.headers->values("Sec-Fetch-Dest"), "document");
+  return request.method == "GET" &&
+         std::ranges::count(request.headers->values("Sec-Fetch-Mode"), "navigate") > 0 &&
+         std::ranges::count(request.headers->values("Sec-Fetch-Dest"), "document") > 0;
 }
 
 // Whether `text` is a scheme and a host, perhaps with a port.
