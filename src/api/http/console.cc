@@ -7,8 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "api/http/console.h"
-
 namespace rqlite::http {
 namespace {
 
