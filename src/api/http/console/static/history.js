@@ -88,7 +88,6 @@ async function queryPast() {
                            {[relation.value]: target, inexact: inexact.checked, blob_array: true});
   const outcomes = await queries.run(async (signal) => {
     const statements = await statementsOf(sql.value, signal);
-    if (!statements.length) throw new Error("There is no statement in this text.");
     const {results} = await run(path, statements, {signal});
     return statements.map((text, i) => ({sql: text, result: results[i]}));
   });

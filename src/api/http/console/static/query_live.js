@@ -52,7 +52,6 @@ export class LiveQuery {
       if (!signal.aborted) throw error;
     });
     if (signal.aborted) return;
-    if (!statements.length) throw new Error("There is no statement in this text.");
     const isSingle = statements.length === 1;
     this.#views = isSingle ? [{rows: single, error: this.#trouble}]
       : statements.map((_, i) =>

@@ -19,6 +19,7 @@ const isFrame = matches(/^(begin|commit|end)\b/i);
 export async function statementsOf(text, signal) {
   const reply = await ask("POST", "/db/sql?split", {body: JSON.stringify([text]), signal});
   const {results} = JSON.parse(reply);
+  if (!results.length) throw new Error("There is no statement in this text.");
   // Stray text would make the statement after it fail, perhaps a BEGIN, while the others run. A
   // single statement may as well fail by itself, or be a query with a / on a line of its own.
   const isHarmless = ({error, original}) => results.length === 1 && (error || looksLikeRead(original));
@@ -111,7 +112,6 @@ function startOfTransaction(steps, end) {
 // what would be. `write` names it in history, if it was stored.
 export async function runScript(text, {atomic, options, signal, isDry = false}) {
   const statements = await statementsOf(text, signal);
-  if (!statements.length) throw new Error("There is no statement in this text.");
   const isAtomic = atomic && statements.length > 1;
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
   const {results, time, error, changes, schema_changed: schemaChanged, warnings, raft_index: index} =
