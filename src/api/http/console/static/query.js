@@ -49,9 +49,11 @@ const selected = () => editor.value.slice(editor.selectionStart, editor.selectio
 const wanted = () => selected() || editor.value.trim();
 
 // Shows that something runs, which may take long, lets the user stop it, and keeps it from running
-// twice.
+// twice. `work` gets the wanted text, unless that is empty.
 async function whileBusy(work, stopped =
   "Stopped. The node ends a read, but could not be asked to cancel a write.") {
+  const sql = wanted();
+  if (!sql) return;
   const began = Date.now();
   const stopper = new AbortController();
   const buttons = [byId("run"), byId("preview"), byId("plan"), live.element.querySelector("input")];
@@ -66,7 +68,7 @@ async function whileBusy(work, stopped =
     byId("took").textContent = `Running, ${Math.round((Date.now() - began) / 1000)} s`;
   }, 1000);
   try {
-    await work(stopper.signal);
+    await work(sql, stopper.signal);
   } catch (error) {
     byId("took").textContent = "";
     throw error;
@@ -92,9 +94,8 @@ const undoLink = (name) => element("p", {}, button(`Undo write ${name}…`, () =
 }, {class: "more"}));
 
 async function runQuery() {
-  const sql = wanted();
-  if (!sql || byId("run").disabled) return;
-  await whileBusy(async (signal) => {
+  if (byId("run").disabled) return;
+  await whileBusy(async (sql, signal) => {
     const atomic = byId("atomic").checked;
     const {outcomes, seconds, write: stored} = await runScript(sql, {atomic, options: options(), signal});
     addToPast(sql);
@@ -117,9 +118,7 @@ async function followQuery() {
 }
 
 async function showPreview() {
-  const sql = wanted();
-  if (!sql) return;
-  await whileBusy(async (signal) => {
+  await whileBusy(async (sql, signal) => {
     const {outcomes, preview} = await runScript(
       sql, {atomic: byId("atomic").checked, options: options(), signal, isDry: true});
     byId("result").replaceChildren(previewView(preview), ...(preview.error ? []
@@ -133,9 +132,7 @@ async function showPreview() {
 }
 
 async function showPlan() {
-  const sql = wanted();
-  if (!sql) return;
-  await whileBusy(async (signal) => {
+  await whileBusy(async (sql, signal) => {
     const plan = await explain(sql, {signal});
     if (!isPlan(plan)) throw new Error("There is a plan for a single statement only.");
     byId("took").textContent = "Plan of the query, which was not run";
