@@ -14,13 +14,6 @@ function time(seconds) {
   return seconds < 1 ? `${Math.round(seconds * 1000)} ms` : `${Number(seconds.toPrecision(3))} s`;
 }
 
-function planButton(sql) {
-  const place = element("div", {"aria-live": "polite"});
-  return [button("Show the plan", attempt(byId("activity-trouble"), async () => {
-    place.replaceChildren(planTree((await explain(sql)).values ?? []));
-  })), place];
-}
-
 const stopButton = (id) => button("Stop", attempt(byId("activity-trouble"), async () => {
   await ask("POST", `/activity?stop=${id}`);
   await refresh();
@@ -28,7 +21,10 @@ const stopButton = (id) => button("Stop", attempt(byId("activity-trouble"), asyn
 
 function makeItem(sql, ...buttons) {
   const facts = element("small");
-  const [plan, place] = planButton(sql);
+  const place = element("div", {"aria-live": "polite"});
+  const plan = button("Show the plan", attempt(byId("activity-trouble"), async () => {
+    place.replaceChildren(planTree((await explain(sql)).values ?? []));
+  }));
   const text = sql.slice(0, SQL_SHOWN_MAX) + (sql.length > SQL_SHOWN_MAX ? "…" : "");
   return {facts, item: element("li", {}, element("code", {}, text),
                                element("p", {class: "buttons"}, facts, plan, ...buttons), place)};
