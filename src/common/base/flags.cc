@@ -82,11 +82,8 @@ struct TypeWord {
 
 void Flags::declare(std::string name, Target target, std::string description,
                     std::string default_text) {
-  const bool is_bool = std::holds_alternative<bool*>(target);
-  const bool added = flags_
-                         .emplace(std::move(name), Flag{target, std::move(description),
-                                                        std::move(default_text), !is_bool, false})
-                         .second;
+  Flag flag{target, std::move(description), std::move(default_text)};
+  const bool added = flags_.emplace(std::move(name), std::move(flag)).second;
   CHECK(added);
 }
 
@@ -112,10 +109,7 @@ void Flags::add(std::string name, std::string* to, std::string description) {
 }
 
 void Flags::refuse(std::string name, std::string why) {
-  Flag flag;
-  flag.target = std::monostate();
-  flag.description = std::move(why);
-  CHECK(flags_.emplace(std::move(name), std::move(flag)).second);
+  declare(std::move(name), std::monostate(), std::move(why), "");
 }
 
 void Flags::alias(std::string other_name, std::string name) {
@@ -157,7 +151,7 @@ Flags::Parsed Flags::parse(const std::vector<std::string>& arguments) {
     if (std::holds_alternative<std::monostate>(flag.target)) {
       return {Outcome::kRefused, "-" + name + " " + flag.description, {}};
     }
-    if (!flag.takes_value) {
+    if (std::holds_alternative<bool*>(flag.target)) {
       if (!value) value = "true";
     } else if (!value) {
       if (at + 1 == arguments.size()) return error("flag needs an argument: -" + name);
@@ -184,21 +178,17 @@ std::string Flags::set(Flag& flag, const std::string& name, const std::string& v
   flag.given = true;
   flag.value = value;
   flag.source = std::move(source);
-  return parse_value(flag.target, name, value);
-}
 
-std::string Flags::parse_value(const Target& target, const std::string& name,
-                               const std::string& value) {
   std::string why;
-  if (bool* const* to = std::get_if<bool*>(&target)) {
+  if (bool* const* to = std::get_if<bool*>(&flag.target)) {
     const std::optional<bool> parsed = parse_bool(value);
     if (!parsed) return "invalid boolean value \"" + value + "\" for -" + name + ": parse error";
     **to = *parsed;
-  } else if (std::int64_t* const* integer = std::get_if<std::int64_t*>(&target)) {
+  } else if (std::int64_t* const* integer = std::get_if<std::int64_t*>(&flag.target)) {
     why = parse_number(value, *integer);
-  } else if (std::uint64_t* const* natural = std::get_if<std::uint64_t*>(&target)) {
+  } else if (std::uint64_t* const* natural = std::get_if<std::uint64_t*>(&flag.target)) {
     why = parse_number(value, *natural);
-  } else if (Duration* const* duration = std::get_if<Duration*>(&target)) {
+  } else if (Duration* const* duration = std::get_if<Duration*>(&flag.target)) {
     const std::optional<Duration> parsed = parse_duration(value);
     if (parsed) {
       **duration = *parsed;
@@ -206,7 +196,7 @@ std::string Flags::parse_value(const Target& target, const std::string& name,
       why = "parse error";
     }
   } else {
-    *std::get<std::string*>(target) = value;
+    *std::get<std::string*>(flag.target) = value;
   }
   if (why.empty()) return {};
   return "invalid value \"" + value + "\" for flag -" + name + ": " + why;

@@ -69,7 +69,6 @@ class Flags {
     Target target;
     std::string description;
     std::string default_text;  // empty: the zero value, which usage() does not show
-    bool takes_value = true;
     bool given = false;
     std::string value = {};  // as given
     std::string source = {};
@@ -79,8 +78,6 @@ class Flags {
   Flag* find(const std::string& name);
   static std::string set(Flag& flag, const std::string& name, const std::string& value,
                          std::string source);
-  static std::string parse_value(const Target& target, const std::string& name,
-                                 const std::string& value);
 
   std::map<std::string, Flag, std::less<>> flags_;
   std::map<std::string, std::string> aliases_;  // to the name that usage() shows
