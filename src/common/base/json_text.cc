@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/base/text_encoding.h"
 
 namespace rqlite {
@@ -129,32 +130,22 @@ void append_json_real(Bytes& to, double value) {
     return;
   }
   const double magnitude = std::fabs(value);
-  // "d.ddde±xx": the shortest digits and their exponent.
+  // "-d.ddde±xx": the shortest digits and their exponent.
   const auto [end, error] =
       std::to_chars(buffer, buffer + sizeof buffer, value, std::chars_format::scientific);
-  std::string_view text(buffer, static_cast<std::size_t>(end - buffer));
-  if (text.front() == '-') {
-    to += '-';
-    text.remove_prefix(1);
-  }
+  const std::string_view text(buffer, end);
   const std::size_t e = text.find('e');
-  int exponent = 0;
-  const char* exponent_start = text.data() + e + 1 + (text[e + 1] == '+' ? 1 : 0);
-  std::from_chars(exponent_start, end, exponent);
-  std::string digits(1, text.front());
-  if (e > 2) digits.append(text.substr(2, e - 2));
+  const std::uint64_t exponent = to_number(text.substr(e + 2)).value_or(0);  // without its sign
 
   if (magnitude < kFixedMin || magnitude >= 1e21) {
-    to += digits[0];
-    if (digits.size() > 1) to.append(".").append(digits, 1);
-    to += 'e';
-    to += exponent < 0 ? '-' : '+';
-    to += std::to_string(exponent < 0 ? -exponent : exponent);
+    to.append(text.substr(0, e + 2)).append(std::to_string(exponent));
     return;
   }
   // All numbers in this range are whole.
-  to += digits;
-  to.append(static_cast<std::size_t>(exponent) + 1 - digits.size(), '0');
+  std::string whole(text.substr(0, e));
+  std::erase(whole, '.');
+  whole.resize((value < 0 ? 1 : 0) + exponent + 1, '0');
+  to += whole;
 }
 
 void JsonIndenter::append(Bytes& to, BytesView compact) {
