@@ -27,21 +27,17 @@ void feed(z_stream& stream, BytesView& bytes) {
 
 }  // namespace
 
-struct Gzip::State {
-  z_stream stream{};
-};
-
-Gzip::Gzip() : state_(std::make_unique<State>()) {
+Gzip::Gzip() : stream_(std::make_unique<z_stream>()) {
   constexpr int kUsualMemory = 8;
   // Fails only when out of memory.
-  CHECK(deflateInit2(&state_->stream, Z_BEST_SPEED, Z_DEFLATED, kLargestWindow + kAsGzip,
+  CHECK(deflateInit2(stream_.get(), Z_BEST_SPEED, Z_DEFLATED, kLargestWindow + kAsGzip,
                      kUsualMemory, Z_DEFAULT_STRATEGY) == Z_OK);
 }
 
-Gzip::~Gzip() { deflateEnd(&state_->stream); }
+Gzip::~Gzip() { deflateEnd(stream_.get()); }
 
 void Gzip::run(BytesView plain, bool last, Bytes& to) {
-  z_stream& stream = state_->stream;
+  z_stream& stream = *stream_;
   char out[kPieceBytes];
   do {
     feed(stream, plain);
@@ -55,28 +51,23 @@ void Gzip::run(BytesView plain, bool last, Bytes& to) {
   } while (!plain.empty());
 }
 
-struct Gunzip::State {
-  z_stream stream{};
-  bool is_between_parts = false;
-};
-
-Gunzip::Gunzip(Take take) : take_(std::move(take)), state_(std::make_unique<State>()) {
+Gunzip::Gunzip(Take take) : take_(std::move(take)), stream_(std::make_unique<z_stream>()) {
   // Fails only when out of memory.
-  CHECK(inflateInit2(&state_->stream, kLargestWindow + kAsGzip) == Z_OK);
+  CHECK(inflateInit2(stream_.get(), kLargestWindow + kAsGzip) == Z_OK);
 }
 
-Gunzip::~Gunzip() { inflateEnd(&state_->stream); }
+Gunzip::~Gunzip() { inflateEnd(stream_.get()); }
 
 Status Gunzip::add(BytesView packed) {
-  z_stream& stream = state_->stream;
+  z_stream& stream = *stream_;
   char out[kPieceBytes];
   while (!packed.empty()) {
     feed(stream, packed);
     do {
-      if (state_->is_between_parts) {
+      if (is_between_parts_) {
         if (stream.avail_in == 0) break;
         CHECK(inflateReset(&stream) == Z_OK);
-        state_->is_between_parts = false;
+        is_between_parts_ = false;
       }
       stream.next_out = reinterpret_cast<Bytef*>(out);
       stream.avail_out = sizeof out;
@@ -85,7 +76,7 @@ Status Gunzip::add(BytesView packed) {
         return invalid(std::string("damaged gzip data: ") +
                        (stream.msg == nullptr ? "it cannot be read" : stream.msg));
       }
-      state_->is_between_parts = code == Z_STREAM_END;
+      is_between_parts_ = code == Z_STREAM_END;
       const std::size_t size = sizeof out - stream.avail_out;
       if (size > 0) RETURN_IF_ERROR(take_({out, size}));
     } while (stream.avail_in > 0 || stream.avail_out == 0);
@@ -93,7 +84,7 @@ Status Gunzip::add(BytesView packed) {
   return {};
 }
 
-Status Gunzip::finish() { return state_->is_between_parts ? Status() : invalid("unexpected EOF"); }
+Status Gunzip::finish() { return is_between_parts_ ? Status() : invalid("unexpected EOF"); }
 
 Status gunzip(BytesView packed, Gunzip::Take take) {
   Gunzip stream(std::move(take));

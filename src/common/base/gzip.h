@@ -6,6 +6,8 @@
 #include "common/base/bytes.h"
 #include "common/base/status.h"
 
+struct z_stream_s;
+
 namespace rqlite {
 
 // Compresses to one gzip stream, at the fastest level. Not thread-safe.
@@ -24,8 +26,7 @@ class Gzip {
  private:
   void run(BytesView plain, bool last, Bytes& to);
 
-  struct State;
-  std::unique_ptr<State> state_;
+  const std::unique_ptr<z_stream_s> stream_;
 };
 
 // Decompresses a gzip stream that arrives in pieces, and may consist of several parts. Not
@@ -46,9 +47,9 @@ class Gunzip {
   Status finish();
 
  private:
-  struct State;
   const Take take_;
-  std::unique_ptr<State> state_;
+  const std::unique_ptr<z_stream_s> stream_;
+  bool is_between_parts_ = false;
 };
 
 // Whether `bytes` begin with gzip's magic number.
