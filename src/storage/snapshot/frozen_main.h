@@ -186,11 +186,8 @@ class MainFileReaders {
   TimePoint refuse_late();
   // Switches the reader of `main` to a copy if a snapshot or others have waited long enough, and
   // refuses those who have waited too long. Returns when to call this again.
-  struct Others {
-    std::function<bool()> snapshot_waits;
-    std::function<std::uint64_t()> wal_bytes;
-  };
-  TimePoint make_way(const std::shared_ptr<File>& main, const Others& others);
+  TimePoint make_way(const std::shared_ptr<File>& main, std::uint64_t wal_bytes,
+                     const std::function<bool()>& snapshot_waits);
   // Ends backups whose copies take up space that is needed.
   void end_copies_if_full();
 
