@@ -15,70 +15,55 @@
 namespace rqlite::undo {
 namespace {
 
-class IdCheck {
- public:
-  IdCheck(Plan& plan, IdHolders& holders, Notes& notes, const Change& change, const IdColumn& id)
-      : plan_(plan),
-        now_(plan.states.now),
-        holders_(holders),
-        notes_(notes),
-        change_(change),
-        id_(id),
-        summary_(holders.summary(id.table)),
-        table_name_(now_.table(id.table)->name) {}
-
-  // The id in a row that the undo reverts or removes must still mean what it did after the write.
-  // `condition` selects such rows `n`.
-  void check_rows(const std::string& condition) {
-    const std::string id = staged("n", {id_.column}).front();
-    if (summary_.has_other_holders) {
-      notes_.add_all(
-          "n",
-          id_.link == nullptr ? "a later row has this key"
-                              : fmt::format("it belongs to a later row of {}", table_name_),
-          fmt::format("{} n WHERE {} <> {} AND {}", change_.new_rows,
-                      holders_.holder_of(id_.table, id),
-                      holders_.had_holder(id_.table, id, IdHolders::kOfWrite), condition));
-    }
-    if (!summary_.is_unknown_later) return;
-    RowSearch then = search_by_id(plan_.states.after, id_.table);
-    RowSearch is = search_by_id(now_, id_.table);
-    const std::string reason =
-        id_.link != nullptr
-            ? doubtful_parent_in(table_name_)
-            : "the row has changed, and history cannot tell whether it is the same one";
-    for (Cursor each = now_.query(
-             fmt::format("SELECT id, {} FROM {} n WHERE {}", id, change_.new_rows, condition));
-         each.next();) {
-      const Row key = each.row().subspan(1);
-      if (then.find(key) && is.find(key) && !is.proves_row_of(then))
-        notes_.add(each.row()[0], reason);
-    }
+// The id in a row that the undo reverts or removes must still mean what it did after the write.
+void check_ids_of_rows(const Plan& plan, const IdHolders& holders, const Change& change,
+                       const IdColumn& column, Notes& notes) {
+  const std::optional<std::string> relies = change.relies_on({column.column});
+  if (!relies) return;
+  State& now = plan.states.now;
+  const IdHolders::Summary summary = holders.summary(column.table);
+  const std::string& table_name = now.table(column.table)->name;
+  const std::string id = staged("n", {column.column}).front();
+  if (summary.has_other_holders) {
+    notes.add_all("n",
+                  column.link == nullptr
+                      ? "a later row has this key"
+                      : fmt::format("it belongs to a later row of {}", table_name),
+                  fmt::format("{} n WHERE {} <> {} AND {}", change.new_rows,
+                              holders.holder_of(column.table, id),
+                              holders.had_holder(column.table, id, IdHolders::kOfWrite), *relies));
   }
-
-  // `condition` selects the rows `o` that rely on the parent.
-  void check_parents(const std::string& condition) {
-    IdJudge judge(plan_, holders_, id_);
-    const std::string id = staged("o", {id_.column}).front();
-    const std::string is_suspect = judge.may_object_to(id);
-    if (is_suspect.empty()) return;
-    Cursor each = now_.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {} AND {}", id,
-                                         change_.old_rows, is_suspect, condition));
-    while (each.next()) {
-      if (const auto reason = judge.objection_to(each.row()[1])) notes_.add(each.row()[0], *reason);
-    }
+  if (!summary.is_unknown_later) return;
+  RowSearch then = search_by_id(plan.states.after, column.table);
+  RowSearch is = search_by_id(now, column.table);
+  const std::string reason =
+      column.link != nullptr
+          ? doubtful_parent_in(table_name)
+          : "the row has changed, and history cannot tell whether it is the same one";
+  for (Cursor each =
+           now.query(fmt::format("SELECT id, {} FROM {} n WHERE {}", id, change.new_rows, *relies));
+       each.next();) {
+    const Row key = each.row().subspan(1);
+    if (then.find(key) && is.find(key) && !is.proves_row_of(then)) notes.add(each.row()[0], reason);
   }
+}
 
- private:
-  Plan& plan_;
-  State& now_;
-  IdHolders& holders_;
-  Notes& notes_;
-  const Change& change_;
-  const IdColumn& id_;
-  const IdHolders::Summary summary_;
-  const std::string table_name_;
-};
+// For the rows that rely on the parent. Precondition: `column` has a link.
+void check_ids_of_parents(Plan& plan, IdHolders& holders, const Change& change,
+                          const IdColumn& column, Notes& notes) {
+  State& now = plan.states.now;
+  const std::optional<std::string> relies = relies_on_parent(now, change, *column.link);
+  if (!relies) return;
+  IdJudge judge(plan, holders, column);
+  const std::string id = staged("o", {column.column}).front();
+  const std::string is_suspect = judge.may_object_to(id);
+  if (is_suspect.empty()) return;
+  Cursor each = now.query(fmt::format("SELECT o.id, {} FROM {} o WHERE {} AND {}", id,
+                                      change.old_rows, is_suspect, *relies));
+  while (each.next()) {
+    if (const auto reason = judge.objection_to(each.row()[1])) notes.add(each.row()[0], *reason);
+  }
+}
 
 }  // namespace
 
@@ -106,11 +91,8 @@ Names tables_with_needed_ids(const Plan& plan) {
 void note_reused_ids(Plan& plan, IdHolders& holders, Notes& notes) {
   for (const Change& change : plan.changes) {
     for (const IdColumn& id : id_columns_of(plan.states, change.table)) {
-      IdCheck check(plan, holders, notes, change, id);
-      if (const auto relies = change.relies_on({id.column})) check.check_rows(*relies);
-      if (id.link == nullptr) continue;
-      const std::optional<std::string> relies = relies_on_parent(plan.states.now, change, *id.link);
-      if (relies) check.check_parents(*relies);
+      check_ids_of_rows(plan, holders, change, id, notes);
+      if (id.link != nullptr) check_ids_of_parents(plan, holders, change, id, notes);
     }
   }
 }
