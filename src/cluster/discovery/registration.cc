@@ -21,8 +21,7 @@ Status Registration::run() {
   log("disco", "no preexisting nodes, registering with discovery service");
   while (true) {
     const Result<std::optional<LeaderEntry>> entry = look();
-    const Outcome outcome =
-        entry.ok() ? act(step_for(*entry), entry->value_or(LeaderEntry())) : wait_for_next_look();
+    const Outcome outcome = entry.ok() ? act(*entry) : wait_for_next_look();
     if (outcome) return *outcome;
   }
 }
@@ -44,44 +43,28 @@ Result<std::optional<LeaderEntry>> Registration::look() {
   return std::optional<LeaderEntry>(*std::move(entry));
 }
 
-Registration::Step Registration::step_for(const std::optional<LeaderEntry>& entry) const {
-  if (!entry) return self_.is_voter ? Step::kClaim : Step::kWait;
+Registration::Outcome Registration::act(const std::optional<LeaderEntry>& entry) {
+  if (!entry) {
+    if (!self_.is_voter) return wait_for_next_look();
+    return follow_claim(deps_.store.create_if_absent(key_, own_claim_.to_json()));
+  }
   if (entry->is_claim() && entry->id == self_.id && self_.is_voter) {
-    return *entry == own_claim_ ? Step::kConfirm : Step::kTakeOver;
+    if (*entry == own_claim_) return confirm();
+    const Status replaced = deps_.store.put(key_, own_claim_.to_json());
+    return follow_claim(replaced.ok() ? Result<bool>(true) : replaced);
   }
-  return entry->addr == self_.raft_address ? Step::kWait : Step::kJoin;
+  if (entry->addr != self_.raft_address) return join(*entry);
+  if (!std::exchange(has_explained_own_, true)) {
+    log("disco",
+        "{} names this node's own address {} (node {}), but its data directory belongs to no "
+        "cluster: it waits until another member leads and updates the key. If that cluster no "
+        "longer exists, delete the key.",
+        deps_.store.place(key_), entry->addr, entry->id);
+  }
+  return wait_for_next_look();
 }
 
-Registration::Outcome Registration::act(Step step, const LeaderEntry& entry) {
-  switch (step) {
-    case Step::kWait:
-      if (entry.addr == self_.raft_address && !std::exchange(has_explained_own_, true)) {
-        log("disco",
-            "{} names this node's own address {} (node {}), but its data directory belongs to no "
-            "cluster: it waits until another member leads and updates the key. If that cluster no "
-            "longer exists, delete the key.",
-            deps_.store.place(key_), entry.addr, entry.id);
-      }
-      return wait_for_next_look();
-    case Step::kClaim:
-    case Step::kTakeOver:
-      return claim(step);
-    case Step::kConfirm:
-      return confirm();
-    case Step::kJoin:
-      return join(entry);
-  }
-  CHECK(false);
-}
-
-Registration::Outcome Registration::claim(Step step) {
-  const Bytes value = own_claim_.to_json();
-  Result<bool> is_ours(true);
-  if (step == Step::kClaim) {
-    is_ours = deps_.store.create_if_absent(key_, value);
-  } else if (const Status status = deps_.store.put(key_, value); !status.ok()) {
-    is_ours = status;
-  }
+Registration::Outcome Registration::follow_claim(const Result<bool>& is_ours) {
   deps_.figures.count(is_ours.status());
   if (!is_ours.ok()) {
     log("disco", "failed to initialize as Leader: {}", is_ours.error().text());

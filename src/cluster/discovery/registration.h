@@ -65,16 +65,15 @@ class Registration {
   Status run();
 
  private:
-  enum class Step { kWait, kClaim, kTakeOver, kConfirm, kJoin };
-  // What to do, given the value of the key.
-  [[nodiscard]] Step step_for(const std::optional<LeaderEntry>& entry) const;
   // Reads the key, and logs errors.
   Result<std::optional<LeaderEntry>> look();
 
   // The result of run(); nullopt: look at the key again.
   using Outcome = std::optional<Status>;
-  Outcome act(Step step, const LeaderEntry& entry);
-  Outcome claim(Step step);
+  // Does what the table says for this value of the key.
+  Outcome act(const std::optional<LeaderEntry>& entry);
+  // `is_ours`: the result of the write that claimed the key.
+  Outcome follow_claim(const Result<bool>& is_ours);
   Outcome confirm();
   Outcome join(const LeaderEntry& entry);
   Outcome wait(Nanos time);
