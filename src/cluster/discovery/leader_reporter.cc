@@ -44,11 +44,11 @@ void LeaderReporter::run() {
 
 void LeaderReporter::step() {
   if (!deps_.leads()) {
-    is_announced_ = false;
+    next_report_.reset();
     last_complaint_.clear();
     return;
   }
-  if (!is_announced_ || deps_.clock.now() >= next_report_ || must_write_now()) write();
+  if (!next_report_ || deps_.clock.now() >= *next_report_ || must_write_now()) write();
 }
 
 bool LeaderReporter::must_write_now() {
@@ -71,8 +71,7 @@ void LeaderReporter::write() {
   deps_.figures.count(status);
   if (!status.ok()) return complain(status);
   last_complaint_.clear();
-  next_report_ = later(deps_.clock.now(), kReportInterval);
-  if (!std::exchange(is_announced_, true)) {
+  if (!std::exchange(next_report_, later(deps_.clock.now(), kReportInterval))) {
     log("disco", "updated Leader API address to {} due to leadership change", own_.api_addr);
   }
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "cluster/discovery/address_lookup.h"
@@ -68,8 +69,7 @@ class LeaderReporter {
   const Dependencies deps_;
 
   // State of run().
-  bool is_announced_ = false;  // whether the key was written in this term as leader
-  TimePoint next_report_;      // valid if is_announced_
+  std::optional<TimePoint> next_report_;  // set once the key is written in this term as leader
   std::string last_complaint_;
 };
 
