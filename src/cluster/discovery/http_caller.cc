@@ -1,8 +1,6 @@
 #include "cluster/discovery/http_caller.h"
 
-#include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "common/base/check.h"
@@ -40,9 +38,7 @@ class TextFile final : public File {
 
   Result<std::size_t> read(std::uint64_t offset, char* to, std::size_t size) override {
     if (offset >= text_.size()) return std::size_t{0};
-    const std::size_t taken = std::min<std::size_t>(size, text_.size() - offset);
-    std::memcpy(to, text_.data() + offset, taken);
-    return taken;
+    return text_.copy(to, size, offset);
   }
   Status write(std::uint64_t, std::span<const iovec>) override { return read_only("write"); }
   Status reserve(std::uint64_t) override { return read_only("reserve"); }
