@@ -283,10 +283,9 @@ std::vector<std::shared_ptr<LeaderProxy::InFlight>> LeaderProxy::take_waiters() 
 Nanos LeaderProxy::note_leader(const std::optional<Leader>& leader, TimePoint now) {
   if (leader) {
     lost_at_.reset();
-  } else if (had_leader_) {
+  } else if (!lost_at_) {
     lost_at_ = now;
   }
-  had_leader_ = leader.has_value();
   return lost_at_ ? later(*lost_at_, options_.retry.patience) - now : Nanos(0);
 }
 

@@ -105,8 +105,7 @@ class LeaderProxy {
   using Awaiting = std::map<std::uint64_t, std::function<void(bool)>>;  // by id
   Awaiting awaiting_ GUARDED_BY(mutex_);                                // a leader, in order
   std::uint64_t next_id_ GUARDED_BY(mutex_) = 0;
-  bool had_leader_ GUARDED_BY(mutex_) = true;            // at the last look, and before the first
-  std::optional<TimePoint> lost_at_ GUARDED_BY(mutex_);  // when the last leader was lost
+  std::optional<TimePoint> lost_at_ GUARDED_BY(mutex_);  // set while there is no leader
 };
 
 }  // namespace rqlite::forwarding
