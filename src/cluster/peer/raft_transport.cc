@@ -53,10 +53,10 @@ bool LargeEntries::note(BytesView message, bool something_waits) {
 }
 
 bool LinkTrouble::failed(const std::string& why, bool is_refusal, TimePoint now) {
-  if (!std::exchange(is_failing_, true)) since_ = now;
+  if (!failing_since_) failing_since_ = now;
   if (why == told_) return false;
   const bool is_due =
-      told_.empty() ? now - since_ >= options_.patience : now - told_at_ >= options_.pause;
+      told_.empty() ? now - *failing_since_ >= options_.patience : now - told_at_ >= options_.pause;
   if (!is_due && !is_refusal) return false;
   told_ = why;
   told_at_ = now;
@@ -64,7 +64,7 @@ bool LinkTrouble::failed(const std::string& why, bool is_refusal, TimePoint now)
 }
 
 bool LinkTrouble::over() {
-  is_failing_ = false;
+  failing_since_.reset();
   return !std::exchange(told_, {}).empty();
 }
 

@@ -65,8 +65,7 @@ class LinkTrouble {
 
  private:
   const Options options_;
-  bool is_failing_ = false;
-  TimePoint since_;
+  std::optional<TimePoint> failing_since_;
   std::string told_;  // the reason logged last; empty: none
   TimePoint told_at_;
 };
