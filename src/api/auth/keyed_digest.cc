@@ -22,11 +22,7 @@ void update(EVP_MAC_CTX* context, std::string_view bytes) {
 
 }  // namespace
 
-void KeyedDigest::Free::operator()(EVP_MAC_CTX* context) const noexcept {
-  EVP_MAC_CTX_free(context);
-}
-
-KeyedDigest::KeyedDigest() {
+KeyedDigest::KeyedDigest() : keyed_(nullptr, EVP_MAC_CTX_free) {
   EVP_MAC* algorithm = EVP_MAC_fetch(nullptr, OSSL_MAC_NAME_HMAC, nullptr);
   CHECK(algorithm != nullptr);
   keyed_.reset(EVP_MAC_CTX_new(algorithm));
@@ -44,7 +40,7 @@ KeyedDigest::KeyedDigest() {
 }
 
 KeyedDigest::Digest KeyedDigest::of(const Login& login) const {
-  const Context context(EVP_MAC_CTX_dup(keyed_.get()));
+  const Context context(EVP_MAC_CTX_dup(keyed_.get()), EVP_MAC_CTX_free);
   CHECK(context != nullptr);
   // The length keeps "a" with "bc" apart from "ab" with "c".
   const std::uint64_t user_size = login.user.size();

@@ -24,10 +24,7 @@ class KeyedDigest {
   static bool equal(const Digest& one, const Digest& other) noexcept;
 
  private:
-  struct Free {
-    void operator()(EVP_MAC_CTX* context) const noexcept;
-  };
-  using Context = std::unique_ptr<EVP_MAC_CTX, Free>;
+  using Context = std::unique_ptr<EVP_MAC_CTX, void (*)(EVP_MAC_CTX*)>;
 
   // Holds the key. Each digest starts from a copy of this context, which takes a third of the time
   // of looking up the algorithm and setting the key, and avoids the lock of the lookup.
