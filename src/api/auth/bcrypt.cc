@@ -1,6 +1,7 @@
 #include "api/auth/bcrypt.h"
 
 #include <crypt.h>
+#include <fmt/format.h>
 #include <openssl/crypto.h>
 
 #include <algorithm>
@@ -39,10 +40,7 @@ int bcrypt_cost(std::string_view text) {
 }
 
 std::string bcrypt_stand_in(int cost) {
-  std::string hash = "$2b$00$" + std::string(kHashSize - kPrefixSize, '.');
-  hash[4] = static_cast<char>('0' + cost / 10);
-  hash[5] = static_cast<char>('0' + cost % 10);
-  return hash;
+  return fmt::format("$2b${:02}${}", cost, std::string(kHashSize - kPrefixSize, '.'));
 }
 
 bool bcrypt_matches(const std::string& hash, std::string_view password) {
