@@ -93,13 +93,11 @@ void Gate::hash_next() {
 
 void Gate::close() {
   std::unique_ptr<Worker> hasher;
-  std::vector<std::vector<std::function<void()>>> dropped;
+  HashQueue dropped;
   {
     const MutexLock lock(mutex_);
     hasher.swap(hasher_);
-    do {
-      dropped.push_back(waiting_.next());
-    } while (!dropped.back().empty());
+    std::swap(dropped, waiting_);
   }
   // The destructor of `hasher` runs the waiting jobs, which find the gate closed.
 }

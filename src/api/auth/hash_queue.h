@@ -60,7 +60,7 @@ class HashQueue {
     std::uint64_t turn_of_user;
   };
 
-  const Limits limits_;
+  Limits limits_;
   std::vector<Waiting> waiting_;  // in the order of their arrival
   std::uint64_t last_turn_ = 0;
 };
