@@ -185,8 +185,7 @@ Credentials::Password Credentials::judge(const User* user, const Digest& digest)
       return Password::kRight;
     }
   }
-  return KeyedDigest::equal(digest, rejected_[place(digest)]) ? Password::kWrong
-                                                              : Password::kNotKnown;
+  return KeyedDigest::equal(digest, rejected_[digest[0]]) ? Password::kWrong : Password::kNotKnown;
 }
 
 bool Credentials::hash(const User* user, const Login& login) const {
@@ -200,13 +199,8 @@ bool Credentials::hash(const User* user, const Login& login) const {
     }
   }
   const MutexLock lock(mutex_);
-  rejected_[place(digest)] = digest;
+  rejected_[digest[0]] = digest;
   return false;
-}
-
-std::size_t Credentials::place(const Digest& digest) {
-  static_assert(kRejectedMax == 256);
-  return digest[0];
 }
 
 }  // namespace rqlite::auth

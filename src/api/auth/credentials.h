@@ -91,8 +91,6 @@ class Credentials {
   [[nodiscard]] Password judge(const User* user, const Digest& digest) const EXCLUDES(mutex_);
   // Hashes the login's password to check it, and remembers the result. `user` is null if unknown.
   [[nodiscard]] bool hash(const User* user, const Login& login) const EXCLUDES(mutex_);
-  // The slot of a digest in rejected_.
-  static std::size_t place(const Digest& digest);
 
   // Constant after construction.
   const KeyedDigest& digest_;  // the same for all objects, so that their digests are comparable
@@ -111,6 +109,7 @@ class Credentials {
   mutable std::map<std::pair<const User*, std::size_t>, Digest> accepted_ GUARDED_BY(mutex_);
   // Indexed by the first byte of the digest, so a new digest replaces at most one other.
   mutable std::array<Digest, kRejectedMax> rejected_ GUARDED_BY(mutex_);
+  static_assert(kRejectedMax == 256);
 };
 
 }  // namespace rqlite::auth
