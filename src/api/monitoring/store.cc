@@ -34,12 +34,6 @@ JsonTree last_contact(const replica::Store::Report& report) {
   return format_duration(std::chrono::steady_clock::now() - *report.cluster.leader_heard_at);
 }
 
-// The number of other voters; 0 if this node is not a voter.
-std::size_t peers_of(const replica::Membership& membership, raft::RaftId self) {
-  const replica::Membership::Entry* entry = membership.find(self);
-  return entry == nullptr || !entry->votes ? 0 : membership.voters() - 1;
-}
-
 // All members and their addresses, in the one-line format that users know.
 std::string configuration(const replica::Store::Report& report) {
   std::string text;
@@ -71,9 +65,11 @@ JsonTree raft_status(const replica::Store::Report& report, raft::RaftId self) {
   raft["protocol_version_max"] = 3;
   raft["snapshot_version_min"] = 0;
   raft["snapshot_version_max"] = 1;
-  raft["num_peers"] = peers_of(report.cluster.membership, self);
   const replica::Membership::Entry* entry = report.cluster.membership.find(self);
-  raft["voter"] = entry != nullptr && entry->votes;
+  const bool votes = entry != nullptr && entry->votes;
+  // The number of other voters; 0 if this node is not a voter.
+  raft["num_peers"] = votes ? report.cluster.membership.voters() - 1 : 0;
+  raft["voter"] = votes;
   raft["fsm_pending"] =
       report.raft.commit.value() - std::min(report.raft.commit, report.applied).value();
   return raft;
