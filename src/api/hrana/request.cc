@@ -193,46 +193,40 @@ std::vector<Step> read_batch(ondemand::object object) {
 }
 
 // Collects the fields of a request, in any order.
-class RequestFields {
- public:
-  explicit RequestFields(std::optional<Request::Type> type) : type_(type) {}
+struct RequestFields {
+  std::optional<Request::Type> type = std::nullopt;
+  Text text = {};
+  std::optional<Statement> statement = std::nullopt;
+  std::optional<std::vector<Step>> batch = std::nullopt;
 
   void read(std::string_view name, ondemand::value value) {
-    if (name == "type" && !type_) {
-      type_ = read_type<Request::Type>(value, kRequestTypes);
+    if (name == "type" && !type) {
+      type = read_type<Request::Type>(value, kRequestTypes);
     } else if (name == "stmt") {
-      statement_ = read_statement(value);
+      statement = read_statement(value);
     } else if (name == "batch") {
-      batch_ = read_batch(value);
+      batch = read_batch(value);
     } else {
-      read_text_field(name, value, text_);
+      read_text_field(name, value, text);
     }
   }
 
-  void set_type(Request::Type type) { type_ = type; }
-
   Request finish() && {
-    require(type_.has_value(), "a request has no type");
-    Request request{*type_, std::move(text_)};
+    require(type.has_value(), "a request has no type");
+    Request request{*type, std::move(text)};
     if (request.type == Request::Type::kExecute) {
-      require(statement_.has_value(), "\"stmt\" is missing");
-      request.steps.push_back({*std::move(statement_)});
+      require(statement.has_value(), "\"stmt\" is missing");
+      request.steps.push_back({*std::move(statement)});
     } else if (request.type == Request::Type::kBatch) {
-      require(batch_.has_value(), "\"batch\" is missing");
-      request.steps = *std::move(batch_);
+      require(batch.has_value(), "\"batch\" is missing");
+      request.steps = *std::move(batch);
     }
     return request;
   }
-
- private:
-  std::optional<Request::Type> type_;
-  Text text_;
-  std::optional<Statement> statement_;
-  std::optional<std::vector<Step>> batch_;
 };
 
 Request read_request(ondemand::object object) {
-  RequestFields fields(std::nullopt);
+  RequestFields fields;
   for_each_field(object,
                  [&](std::string_view name, ondemand::value value) { fields.read(name, value); });
   return std::move(fields).finish();
@@ -242,7 +236,7 @@ Pipeline read_body(ondemand::object object, Form form) {
   const bool has_stream = form == Form::kPipeline || form == Form::kCursor;
   Pipeline pipeline;
   bool has_requests = false;
-  RequestFields only(form == Form::kExecute ? Request::Type::kExecute : Request::Type::kBatch);
+  RequestFields only{form == Form::kExecute ? Request::Type::kExecute : Request::Type::kBatch};
   for_each_field(object, [&](std::string_view name, ondemand::value value) {
     if (name == "baton" && has_stream) {
       pipeline.baton = read_string(value);
@@ -330,7 +324,7 @@ Pipeline read_statements_body(ondemand::object object) {
 }
 
 void read_message_request(ondemand::object object, Message& to) {
-  RequestFields fields(Request::Type::kBatch);
+  RequestFields fields{Request::Type::kBatch};
   std::string type;
   bool has_stream = false;
   bool has_cursor = false;
@@ -350,7 +344,7 @@ void read_message_request(ondemand::object object, Message& to) {
   using enum Message::Type;
   to.type =
       static_cast<Message::Type>(std::ranges::find(kMessageTypes, type) - kMessageTypes.begin());
-  if (to.type == kRequest) fields.set_type(type_named<Request::Type>(type, kRequestTypes));
+  if (to.type == kRequest) fields.type = type_named<Request::Type>(type, kRequestTypes);
   if (to.type == kRequest || to.type == kOpenCursor) to.request = std::move(fields).finish();
   require(type != "close", "a stream is closed with \"close_stream\"");
   const bool is_by_cursor = to.type == kFetchCursor || to.type == kCloseCursor;
