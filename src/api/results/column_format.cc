@@ -31,9 +31,7 @@ void append_verbatim_real(Bytes& to, double value) {
 
 Status append_date(Bytes& to, const Result<std::string>& date) {
   if (!date.ok()) return date.error();
-  to += '"';
-  to += *date;
-  to += '"';
+  append_json_string(to, *date);
   return {};
 }
 
