@@ -51,8 +51,7 @@ void MainFileReaders::hand_out(const std::shared_ptr<File>& main, const Snapshot
                                          record));
 }
 
-TimePoint MainFileReaders::make_way(const std::shared_ptr<File>& main, std::uint64_t wal_bytes,
-                                    const std::function<bool()>& snapshot_waits) {
+TimePoint MainFileReaders::make_way(const std::shared_ptr<File>& main, const Others& others) {
   TimePoint next = TimePoint::max();
   if (const std::shared_ptr<FrozenBytes> holder = hold_->holder()) {
     const TimePoint alone_until = held_since_ + kReadsAlone;
@@ -61,9 +60,9 @@ TimePoint MainFileReaders::make_way(const std::shared_ptr<File>& main, std::uint
     } else if (deps_.clock.now() < alone_until) {
       next = alone_until;
     } else if (!is_copied_) {
-      if (!waiting_.empty() || snapshot_waits()) begin_copy(main, holder);
+      if (!waiting_.empty() || others.snapshot_waits()) begin_copy(main, holder);
     } else if (holder->has_no_copy() && holder->reader() == MainFileReader::kBackup &&
-               (member_waits() || wal_bytes >= deps_.wal_bytes_for_reads)) {
+               (member_waits() || others.wal_bytes() >= deps_.wal_bytes_for_reads)) {
       end_backup(holder);
     }
   }

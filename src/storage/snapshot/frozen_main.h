@@ -186,8 +186,11 @@ class MainFileReaders {
   TimePoint refuse_late();
   // Switches the reader of `main` to a copy if a snapshot or others have waited long enough, and
   // refuses those who have waited too long. Returns when to call this again.
-  TimePoint make_way(const std::shared_ptr<File>& main, std::uint64_t wal_bytes,
-                     const std::function<bool()>& snapshot_waits);
+  struct Others {
+    std::function<bool()> snapshot_waits;
+    std::function<std::uint64_t()> wal_bytes;
+  };
+  TimePoint make_way(const std::shared_ptr<File>& main, const Others& others);
   // Ends backups whose copies take up space that is needed.
   void end_copies_if_full();
 

@@ -140,8 +140,9 @@ void Snapshotter::tidy_up(const AppliedState& applied) {
     readers_.end_copies_if_full();
     checkpointer_.close_replaced_files();
   }
-  const TimePoint next = readers_.make_way(checkpointer_.files().main(), wal_bytes_now(),
-                                           [&] { return is_wanted(applied); });
+  const TimePoint next =
+      readers_.make_way(checkpointer_.files().main(),
+                        {[&] { return is_wanted(applied); }, [this] { return wal_bytes_now(); }});
   schedule_.wake_by(next);
   schedule_.wake_by(checkpointer_.shrink_wal());
 }
