@@ -87,9 +87,4 @@ Result<Block> BlockReader::read(const Place& place) {
   return block;
 }
 
-Result<Block> BlockReader::read_at(std::uint64_t offset) {
-  const Result<Place> place = at(offset);
-  return place.ok() ? read(*place) : place.error();
-}
-
 }  // namespace rqlite::history

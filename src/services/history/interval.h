@@ -88,7 +88,6 @@ class BlockReader {
   Result<std::vector<Place>> find(BlockKind kind, std::uint64_t bytes);
   // The body lasts until the next call.
   Result<Block> read(const Place& place);
-  Result<Block> read_at(std::uint64_t offset);
   Result<std::uint64_t> size() { return file_->size(); }
   [[nodiscard]] const std::string& path() const { return path_; }
 

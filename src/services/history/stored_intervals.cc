@@ -25,11 +25,12 @@ bool is_same_cluster(FileSystem& files, const std::string& folder, const std::st
 }
 
 Result<Interval> read_start(BlockReader& reader) {
-  const Result<Block> block = reader.read_at(0);
+  const Result<BlockReader::Place> place = reader.at(0);
+  const Result<Block> block = place.ok() ? reader.read(*place) : place.error();
   if (!block.ok()) return block.error();
   const Result<Base> base = decode_base(*block);
   if (!base.ok()) return base.error().with_context(reader.path());
-  return Interval{reader.path(), *base, kBlockHeaderBytes + block->body.size(), base->index};
+  return Interval{reader.path(), *base, place->end(), base->index};
 }
 
 Result<Interval> read_own_start(FileSystem& files, BlockReader& reader,
