@@ -65,12 +65,12 @@ bool is_guard(BytesView sql) {
 }
 
 void add_statements(command::RequestReader& request, bool with_guards, Write& write) {
-  write.statement_count = request.count_up_to(SIZE_MAX);
+  std::size_t count = request.count_up_to(SIZE_MAX);  // with those that are cut
   TextAllowance allowance;
   while (write.statements.size() < Write::kStatementsMax && !allowance.is_exceeded() &&
          request.next()) {
     if (!with_guards && is_guard(request.sql())) {
-      write.statement_count--;
+      count--;
       continue;
     }
     Write::Statement& statement = write.statements.emplace_back();
@@ -81,7 +81,7 @@ void add_statements(command::RequestReader& request, bool with_guards, Write& wr
       statement.parameters.emplace_back(allowance.take(name + shown_literal(each.value)));
     }
   }
-  write.is_truncated = allowance.is_exceeded() || write.statements.size() < write.statement_count;
+  write.is_truncated = allowance.is_exceeded() || write.statements.size() < count;
 }
 
 bool is_in_range(WriteId id, std::int64_t time, const Filter& filter) {

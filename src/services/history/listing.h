@@ -36,7 +36,6 @@ struct Write {
   std::uint64_t rows = 0;                // with the dropped ones
   std::vector<std::string> tables = {};  // sorted
   std::vector<Statement> statements = {};
-  std::size_t statement_count = 0;  // with those that are cut
   bool is_truncated = false;
 };
 

@@ -28,14 +28,13 @@ class PastState {
   PastState& operator=(const PastState&) = delete;
 
   [[nodiscard]] const std::string& path() const { return path_; }
-  [[nodiscard]] Point point() const { return point_; }
   // The main file, which has the whole state unless a read transaction was open during advance().
   [[nodiscard]] File& file() { return *file_; }
 
   // Whether history still has this state, and advance() reaches `point` sooner than open() would.
   [[nodiscard]] bool is_on_the_way_to(Point point, const Catalog& catalog) const;
-  // Replays up to `point`, which is not before point(). A read transaction that is open meanwhile
-  // keeps the earlier state. kInvalid if a load or a gap lies between the two.
+  // Replays up to `point`, which is not before this state. A read transaction that is open
+  // meanwhile keeps the earlier state. kInvalid if a load or a gap lies between the two.
   Status advance(Point point, Progress& progress);
   // As Replayer::watch_rows().
   void watch_rows(const sqlite::RowWatcher& watcher) { replayer_->watch_rows(watcher); }
