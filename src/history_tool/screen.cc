@@ -86,8 +86,7 @@ void Screen::show(const history::Progress::Report& report) {
   MutexLock lock(mutex_);
   if (report.phase.empty() || clock_.now() < next_progress_) return;
   clear();
-  std::string line = report.phase;
-  if (report.total > 0) line += fmt::format(", {}%", 100 * report.done / report.total);
+  std::string line = report.text();
   if (!is_terminal_) {
     line += '\n';
     next_progress_ = clock_.now() + kProgressLineEvery;

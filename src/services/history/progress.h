@@ -20,6 +20,10 @@ class Progress {
     std::string phase;  // for users: "replaying writes"
     std::uint64_t done = 0;
     std::uint64_t total = 0;  // 0: unknown
+
+    [[nodiscard]] std::string text() const {
+      return total == 0 ? phase : phase + ", " + std::to_string(100 * done / total) + "%";
+    }
   };
 
   // The job calls these often. Both fail with kUnavailable once it is cancelled.

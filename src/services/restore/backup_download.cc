@@ -154,10 +154,4 @@ Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan
   return file.ok() ? (*file)->sync_data() : file.error();
 }
 
-std::string BackupDownload::progress() {
-  const history::Progress::Report report = progress_.report();
-  if (report.total == 0) return report.phase;
-  return fmt::format("{}, {}%", report.phase, 100 * report.done / report.total);
-}
-
 }  // namespace rqlite::restore

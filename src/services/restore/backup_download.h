@@ -55,7 +55,7 @@ class BackupDownload {
   // Whether the backup has the checksum that its node stored beside it.
   [[nodiscard]] bool is_verified() const { return is_verified_; }
   // Of the replay, for operators; empty before it.
-  [[nodiscard]] std::string progress();
+  [[nodiscard]] std::string progress() { return progress_.report().text(); }
 
  private:
   Status run(const TakeOver& take_over);
