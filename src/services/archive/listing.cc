@@ -26,23 +26,17 @@ Result<bool> list_entries(BytesView bytes, std::uint64_t through, const history:
   return true;
 }
 
-Result<std::string> newest_cluster(const Bucket& bucket) {
-  const Result<Bucket::Inventory> found = bucket.inventory("");
-  if (!found.ok()) return found.error();
-  if (!found->bases.empty()) return found->bases.back().cluster;
-  if (!found->orphans.empty()) return found->orphans.back().cluster;
-  return invalid("no backup has archived writes");
-}
-
 }  // namespace
 
 Result<Listing> list_archived(const Reader& reader, std::string cluster,
                               const history::Filter& filter) {
   const Bucket bucket = reader.bucket();
   if (cluster.empty()) {
-    const Result<std::string> newest = newest_cluster(bucket);
-    if (!newest.ok()) return newest.error();
-    cluster = *newest;
+    const Result<Bucket::Inventory> found = bucket.inventory("");
+    if (!found.ok()) return found.error();
+    const std::vector<Object>& bases = found->bases.empty() ? found->orphans : found->bases;
+    if (bases.empty()) return invalid("no backup has archived writes");
+    cluster = bases.back().cluster;
   }
   Result<std::vector<Object>> segments = bucket.segments(cluster, 0);
   if (!segments.ok()) return segments.error();
