@@ -240,7 +240,6 @@ void AutoRestore::look_after_load(replica::Store& store) {
     return status.ok() ? begin_load(store) : store.view().explain_wait(status.text());
   }
   if (gave_up_ && clock_.now() >= *leads_since_ + kOthersMayHaveIt) {
-    begins_empty_ = true;
     load_.emplace(pause_);
     store.directory().begin_empty(replica::on_done(load_->taker()));
   }
@@ -274,7 +273,7 @@ void AutoRestore::begin_load(replica::Store& store) {
 void AutoRestore::loaded(replica::Store& store, const Status& status) {
   if (status.ok()) {
     has_loaded_ = true;
-    if (begins_empty_) {
+    if (gave_up_) {
       log("store", "the cluster begins with an empty database");
     } else {
       counters_.done++;

@@ -99,7 +99,6 @@ class AutoRestore {
   Nanos pause_after_failure_;
   std::optional<TimePoint> leads_since_;
   bool has_loaded_ = false;
-  bool begins_empty_ = false;
   bool told_of_leader_ = false;
 
   Counters counters_;
