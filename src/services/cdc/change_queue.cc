@@ -29,20 +29,18 @@ Status damaged(const std::string& path) {
                              "yet, delete its folder"};
 }
 
-// Reads the record at `offset`. Nullopt: there is no whole record before `limit`.
-Result<std::optional<Bytes>> read_record(File& file, std::uint64_t offset, std::uint64_t limit) {
+// Reads the record at `offset`. Empty: there is no whole record before `limit`.
+Result<Bytes> read_record(File& file, std::uint64_t offset, std::uint64_t limit) {
   Bytes record(kRecordHeaderBytes, '\0');
-  if (limit - offset < record.size()) return std::optional<Bytes>();
+  if (limit - offset < record.size()) return Bytes();
   Result<std::size_t> got = file.read(offset, record.data(), record.size());
   if (!got.ok()) return got.error();
   const std::uint64_t bytes = read_header(record.data()).bytes;
-  if (*got < kRecordHeaderBytes || limit - offset - kRecordHeaderBytes < bytes) {
-    return std::optional<Bytes>();
-  }
+  if (*got < kRecordHeaderBytes || limit - offset - kRecordHeaderBytes < bytes) return Bytes();
   record.resize(kRecordHeaderBytes + bytes);
   got = file.read(offset + kRecordHeaderBytes, &record[kRecordHeaderBytes], bytes);
   if (!got.ok()) return got.error();
-  return *got == bytes ? std::optional(std::move(record)) : std::nullopt;
+  return *got == bytes ? std::move(record) : Bytes();
 }
 
 }  // namespace
@@ -98,9 +96,9 @@ Status ChangeQueue::recover() {
     if (!file.ok()) return file.error();
     Result<std::uint64_t> size = (*file)->size();
     if (!size.ok()) return size.error();
-    Result<std::optional<Bytes>> first = read_record(**file, 0, *size);
+    const Result<Bytes> first = read_record(**file, 0, *size);
     if (!first.ok()) return first.error();
-    const std::optional<QueueState> state = *first ? decode_state(**first) : std::nullopt;
+    const std::optional<QueueState> state = decode_state(*first);
     if (!state) return damaged(path(number));
     if (number != numbers.front() && state->last > state_.delivered) break;
     head_ = {number, 0, state->last, state->changes};
@@ -120,13 +118,11 @@ Result<bool> ChangeQueue::recover_last() {
   offset_ = 0;
   std::optional<std::uint64_t> unfinished;  // where such an entry begins
   while (true) {
-    Result<std::optional<Bytes>> record = read_record(*file_, offset_, *size);
+    const Result<Bytes> record = read_record(*file_, offset_, *size);
     if (!record.ok()) return record.error();
-    if (!*record) break;
-    if (std::optional<QueueState> state = decode_state(**record)) {
+    if (std::optional<QueueState> state = decode_state(*record)) {
       state_ = std::move(*state);
-    } else if (const std::optional<Change> change = decode_change(**record);
-               change && offset_ > 0) {
+    } else if (const std::optional<Change> change = decode_change(*record); change && offset_ > 0) {
       if (change->continues) {
         if (!unfinished) unfinished = offset_;
       } else {
@@ -137,7 +133,7 @@ Result<bool> ChangeQueue::recover_last() {
     } else {
       break;
     }
-    offset_ += (*record)->size();
+    offset_ += record->size();
   }
   if (offset_ == 0) return *size <= kNewFileBytesMax ? Result<bool>(false) : damaged(name);
   state_.seen = std::max(state_.seen, state_.last);
@@ -153,9 +149,7 @@ Result<bool> ChangeQueue::recover_last() {
                                    return file.write_again(offset, piece);
                                  }));
   // What was noted behind the unfinished entry is cut off, too.
-  if (unfinished) {
-    if (Status status = append_state(); !status.ok()) return status;
-  }
+  if (unfinished) RETURN_IF_ERROR(append_state());
   return true;
 }
 
@@ -201,11 +195,10 @@ Status ChangeQueue::append_state() {
 
 Status ChangeQueue::add(const std::vector<replica::EntryChanges>& changes, raft::Index through) {
   const std::int64_t now = unix_milliseconds_of(clock_.wall_now());
-  bool any = false;
+  std::uint64_t count = 0;
   {
     MutexLock lock(mutex_);
     Bytes records;
-    std::uint64_t count = 0;
     raft::Index last = state_.last;
     std::optional<Unfinished> unfinished = unfinished_;
     for (const replica::EntryChanges& each : changes) {
@@ -226,7 +219,6 @@ Status ChangeQueue::add(const std::vector<replica::EntryChanges>& changes, raft:
       last = each.index;
       count++;
     }
-    any = count > 0;
     if (!records.empty()) RETURN_IF_ERROR(append(records));
     if (unfinished && (!unfinished_ || unfinished_->index != unfinished->index)) {
       unfinished->offset += offset_ - records.size();
@@ -237,7 +229,7 @@ Status ChangeQueue::add(const std::vector<replica::EntryChanges>& changes, raft:
     state_.seen = std::max(state_.seen, through);
     counters_.added += count;
   }
-  if (any && on_added_) on_added_();
+  if (count > 0 && on_added_) on_added_();
   return {};
 }
 
@@ -363,9 +355,9 @@ Result<ChangeQueue::Reading> ChangeQueue::read(const Position& sent, raft::Index
       total += (*header)->bytes;
       reading.is_full = (is_new && entries == count) || (total > bytes && !changes.empty());
       if (reading.is_full) break;
-      Result<std::optional<Bytes>> record = read_record(*read_file_, place.offset, UINT64_MAX);
+      const Result<Bytes> record = read_record(*read_file_, place.offset, UINT64_MAX);
       if (!record.ok()) return record.error();
-      std::optional<Change> change = *record ? decode_change(**record) : std::nullopt;
+      std::optional<Change> change = decode_change(*record);
       if (!change) return damaged(path(place.file));
       marks_.push_back({place, {place.last, change->index, change->first_row}});
       if (remove_sent(*change, sent)) {
