@@ -110,8 +110,7 @@ Status read_headers(const ConfigObject& from, curl::Headers& to) {
   return {};
 }
 
-Result<Config> read_object(const ConfigObject& from) {
-  Config config;
+Status read_object(const ConfigObject& from, Config& config) {
   RETURN_IF_ERROR(from.read("endpoint", config.endpoint));
   RETURN_IF_ERROR(from.read("service_id", config.service_id));
   RETURN_IF_ERROR(from.read("row_ids_only", config.row_ids_only));
@@ -126,11 +125,10 @@ Result<Config> read_object(const ConfigObject& from) {
   RETURN_IF_ERROR(read_policy(from, config.backs_off));
   RETURN_IF_ERROR(read_time(from, "transmit_min_backoff", config.wait_min));
   RETURN_IF_ERROR(read_time(from, "transmit_max_backoff", config.wait_max));
-  if (Result<TableFilter> filter = TableFilter::compile(config.table_filter); !filter.ok()) {
-    return filter.error();
-  }
+  RETURN_IF_ERROR(TableFilter::compile(config.table_filter).status());
   from.warn_of_unknown_keys("-cdc-config");
-  return config;
+  if (to_lower(config.endpoint) == "stdout") config.endpoint = "stdout";
+  return {};
 }
 
 bool is_url(std::string_view text) {
@@ -174,21 +172,15 @@ Status check_headers(const Config& config) {
 }  // namespace
 
 Result<Config> read_config(const std::string& value, FileSystem& files) {
-  constexpr const char* kFailed = "failed to create CDC config";
   Config config;
   if (value == "stdout" || is_url(value)) {
     config.endpoint = value;
   } else {
     const Result<Bytes> text = read_text_file(files, value);
-    if (!text.ok()) return text.error().with_context(kFailed);
-    const Result<ConfigObject> object = ConfigObject::parse(*text);
-    if (!object.ok()) return object.error().with_context(kFailed);
-    Result<Config> read = read_object(*object);
-    if (!read.ok()) return read.error().with_context(kFailed);
-    config = std::move(*read);
-    if (to_lower(config.endpoint) == "stdout") config.endpoint = "stdout";
-    if (const Status usable = check_headers(config); !usable.ok())
-      return usable.with_context(kFailed);
+    const Result<ConfigObject> object = text.ok() ? ConfigObject::parse(*text) : text.error();
+    Status status = object.ok() ? read_object(*object, config) : object.error();
+    if (status.ok()) status = check_headers(config);
+    RETURN_IF_ERROR(status.with_context("failed to create CDC config"));
   }
   config.tls.uses_proxies = false;
   constexpr const char* kNoService = "failed to create CDC Service";
