@@ -31,19 +31,16 @@ void Service::start(OtherMembers& members) {
 }
 
 void Service::stop() {
+  std::vector<Question> unanswered;
   {
     MutexLock lock(mutex_);
     if (stopping_) return;
     stopping_ = true;
+    unanswered.swap(questions_);
   }
   pause_.stop();
   receiver_->cancel();
   thread_.join();
-  std::vector<Question> unanswered;
-  {
-    MutexLock lock(mutex_);
-    unanswered.swap(questions_);
-  }
   for (const Question& each : unanswered) each.then(Status(Code::kUnavailable, "the node stops"));
 }
 
@@ -61,15 +58,8 @@ void Service::set_leads(bool leads) {
     if (leads_ == leads) return;
     leads_ = leads;
   }
-  if (leads) {
-    log("cdc-service",
-        "leadership changed, this node (ID:{}) now leader, starting CDC transmission",
-        options_.node_id);
-  } else {
-    log("cdc-service",
-        "leadership changed, this node (ID:{}) no longer leader, pausing CDC transmission",
-        options_.node_id);
-  }
+  log("cdc-service", "leadership changed, this node (ID:{}) {} CDC transmission", options_.node_id,
+      leads ? "now leader, starting" : "no longer leader, pausing");
   pause_.wake();
 }
 
