@@ -51,12 +51,6 @@ using Phase = Teardown::Phase;
 // How long a stop waits for the last snapshot.
 constexpr auto kLastSnapshotTimeout = 10s;
 
-// It is unknown which of the last writes are on disk, and no destructor can change that.
-[[noreturn]] void fail_hard(const Status& why) {
-  log("rqlited", "this node cannot continue, so it exits: {}", why.text());
-  std::_Exit(1);
-}
-
 // What a request of another node asks for, if it is a new request to join and this node decides it.
 std::string describe_join(const net::Request& request, replica::Store& store) {
   if (request.path != peer::kJoinPath || !store.member().is_leader()) return "";
@@ -202,8 +196,7 @@ void Node::finish_start() {
 }
 
 Status Node::read_peers() {
-  Result<PeersFile> peers =
-      read_peers_file(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
+  Result<PeersFile> peers = read_peers_file(posix_file_system(), paths_);
   if (!peers.ok()) return peers.error();
   peers_ = std::move(*peers);
   return {};
@@ -353,61 +346,59 @@ Status Node::open_tls() {
 }
 
 Status Node::take_directory() {
-  const snapshot::DatabaseFiles paths(options_.data_directory);
   FileSystem& files = posix_file_system();
-  RETURN_IF_ERROR(refuse_data_of_rqlite(files, paths).with_context("failed to open store"));
-  if (const Status made = files.make_directories(paths.directory); !made.ok()) {
+  RETURN_IF_ERROR(refuse_data_of_rqlite(files, paths_).with_context("failed to open store"));
+  if (const Status made = files.make_directories(paths_.directory); !made.ok()) {
     return made.with_context("failed to create extension store");
   }
   // Take the lock before touching any file: another process may use the directory.
-  Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths.lock());
+  Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths_.lock());
   if (!lock.ok()) return lock.error().with_context("failed to open store");
   lock_.emplace(std::move(*lock));
   const std::uint32_t level =
-      level_of_data(files, paths).value_or(options_.held(command::kLevelMax));
+      level_of_data(files, paths_).value_or(options_.held(command::kLevelMax));
   if (level < command::kLevelMin) {
     return needs_earlier_release(fmt::format("the data has cluster level {}", level));
   }
   if (options_.held(level) < level) {
     return invalid("failed to open store: " +
-                   command::needs_later_release("the data in " + paths.directory, level, ""));
+                   command::needs_later_release("the data in " + paths_.directory, level, ""));
   }
-  const bool is_shared = has_group_access(paths.directory);
+  const bool is_shared = has_group_access(paths_.directory);
   const auto is_private = [&](const std::string& name) {
-    const bool is_of_database = (paths.directory + "/" + name).starts_with(paths.main());
+    const bool is_of_database = (paths_.directory + "/" + name).starts_with(paths_.main());
     return snapshot::DatabaseFiles::has(name) && (!is_of_database || !is_shared);
   };
   // The owner of a mounted volume, for example, is somebody else.
-  if (const Status status = make_private(paths.directory, is_private); !status.ok()) {
+  if (const Status status = make_private(paths_.directory, is_private); !status.ok()) {
     warn("store", "other users of this machine may be able to read the data directory: {}",
          status.text());
   }
   RETURN_IF_ERROR(put_away_if_removed().with_context("failed to open store"));
   Result<sqlite::Extensions> extensions =
-      sqlite::fill_extension_folder(files, options_.extensions(), paths.extensions());
+      sqlite::fill_extension_folder(files, options_.extensions(), paths_.extensions());
   if (!extensions.ok()) return extensions.error();
   connection_.extensions = std::move(*extensions);
   return {};
 }
 
 Status Node::put_away_if_removed() {
-  const snapshot::DatabaseFiles paths(options_.data_directory);
-  const Result<bool> removed = replica::make_fresh_start(posix_file_system(), paths);
+  const Result<bool> removed = replica::make_fresh_start(posix_file_system(), paths_);
   if (!removed.ok()) return removed.error();
-  const Result<bool> has_old = replica::has_put_away(posix_file_system(), paths);
+  const Result<bool> has_old = replica::has_put_away(posix_file_system(), paths_);
   if (!has_old.ok()) return has_old.error();
-  const bool restores = replica::has_handed_over(posix_file_system(), paths.put_away());
+  const bool restores = replica::has_handed_over(posix_file_system(), paths_.put_away());
   waits_after_removal_ = *has_old && !restores;
   if (!*removed) return {};
   log("store", "the data from before this node {} is now in {}",
-      restores ? "handed over" : "was removed from its cluster", paths.put_away());
+      restores ? "handed over" : "was removed from its cluster", paths_.put_away());
   return {};
 }
 
 void Node::forget_put_away() {
   if (store_->member().waits() || store_->view().awaits_backup()) return;
   const Result<std::string> kept =
-      replica::forget_put_away(posix_file_system(), store_->paths(), store_->member().cluster_id());
+      replica::forget_put_away(posix_file_system(), paths_, store_->member().cluster_id());
   if (!kept.ok()) {
     log("store", "cannot remove the data from before this node was removed from its cluster: {}",
         kept.error().text());
@@ -420,9 +411,8 @@ Status Node::open_cluster() {
   Result<NodeTls> node_tls = NodeTls::open(options_, posix_file_system(), clock_);
   if (!node_tls.ok()) return node_tls.error();
   node_tls_ = std::move(*node_tls);
-  const snapshot::DatabaseFiles paths(options_.data_directory);
-  RETURN_IF_ERROR(posix_file_system().make_directories(paths.raft()));
-  const Result<raft::RaftId> id = replica::read_or_make_raft_id(posix_file_system(), paths);
+  RETURN_IF_ERROR(posix_file_system().make_directories(paths_.raft()));
+  const Result<raft::RaftId> id = replica::read_or_make_raft_id(posix_file_system(), paths_);
   if (!id.ok()) return id.error().with_context("failed to open store");
 
   port::Cluster::Options cluster;
@@ -491,17 +481,15 @@ Status Node::open_cluster() {
   founding.expect = founders();
   founding.level_max = options_.held(command::kLevelMax);
   founding.awaits_backup = founding.expect > 0 && !options_.auto_restore.empty();
-  return cluster_->read_vote(std::move(founding), posix_file_system(), paths.founding())
+  return cluster_->read_vote(std::move(founding), posix_file_system(), paths_.founding())
       .with_context("failed to open store");
 }
 
 void Node::see_what_is_there() {
-  const Result<bool> exists =
-      posix_file_system().exists(snapshot::DatabaseFiles(options_.data_directory).snapshot());
+  const Result<bool> exists = posix_file_system().exists(paths_.snapshot());
   is_new_ = !exists.ok() || !*exists;
   say_what_is_there(options_.data_directory, is_new_);
-  has_cluster_ =
-      replica::has_data(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
+  has_cluster_ = replica::has_data(posix_file_system(), paths_);
 }
 
 Status Node::open_discovery() {
@@ -526,8 +514,8 @@ Status Node::get_into_cluster(const std::function<bool()>& stop_is_wanted) {
   Status status = clustering.run();
   clustering_ = nullptr;
   if (clustering.was_removed()) {
-    const Result<std::string> kept = replica::decide_fresh_start(
-        posix_file_system(), store_->paths(), store_->member().cluster_id());
+    const Result<std::string> kept =
+        replica::decide_fresh_start(posix_file_system(), paths_, store_->member().cluster_id());
     if (!kept.ok()) return kept.error();
     say_what_is_kept(*kept);
     was_removed_ = true;
@@ -548,8 +536,7 @@ bool Node::founds() const {
 Status Node::open_store() {
   Result<replica::Store::Options> store = store_options(options_);
   if (!store.ok()) return store.error();
-  const Result<bool> is_suspect =
-      has_suspect_database(posix_file_system(), snapshot::DatabaseFiles(options_.data_directory));
+  const Result<bool> is_suspect = has_suspect_database(posix_file_system(), paths_);
   if (!is_suspect.ok()) return is_suspect.error();
   store->is_suspect = *is_suspect;
   store->connection.extensions = connection_.extensions;
@@ -594,12 +581,12 @@ Status Node::open_store() {
   changes_.feed_from(*store);
   RETURN_IF_ERROR(history_.observe(*store));
   // The system's directory for temporary files may be full or read-only.
-  sqlite::keep_temporary_files_in(snapshot::DatabaseFiles(options_.data_directory).scratch());
+  sqlite::keep_temporary_files_in(paths_.scratch());
   Result<std::unique_ptr<replica::Store>> opened =
       replica::Store::open(std::move(*store), posix_file_system(), clock_, std::move(lock_));
   if (!opened.ok()) return opened.error();
   store_ = std::move(*opened);
-  keep_rqlite_out(posix_file_system(), store_->paths());
+  keep_rqlite_out(posix_file_system(), paths_);
   // A start that is refused before the node serves anyone leaves the last snapshot as it is.
   teardown_.add(Phase::kStore, [this] { store_->close(queue_ ? kLastSnapshotTimeout : 0s); });
   if (const auto& done = store_->options().recovery) {
@@ -616,11 +603,11 @@ Status Node::open_to_all() {
       queue::Spooler::open(spooler_options(), posix_file_system(), store_->sessions(), clock_);
   if (!spooler.ok()) return spooler.error();
   Result<queue::SequenceNumbers> numbers = queue::SequenceNumbers::open(
-      posix_file_system(), store_->paths().queue_numbers(), clock_, queue::SequenceNumbers::kBlock,
+      posix_file_system(), paths_.queue_numbers(), clock_, queue::SequenceNumbers::kBlock,
       (*spooler)->highest_old_number());
   if (!numbers.ok()) return numbers.error();
   const Status begun = cluster_->starts().begin(
-      posix_file_system(), store_->paths().raft() + "/starts", store_->member().cluster_id(),
+      posix_file_system(), paths_.raft() + "/starts", store_->member().cluster_id(),
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
   if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
@@ -670,7 +657,7 @@ void Node::start_scrub(const scrub::Scrubber::Done& done) {
 }
 
 queue::Spooler::Options Node::spooler_options() const {
-  queue::Spool::Options spool{store_->paths().queue(), options_.queue_spool_bytes};
+  queue::Spool::Options spool{paths_.queue(), options_.queue_spool_bytes};
   spool.segment_bytes = std::min(spool.segment_bytes, spool.bytes_max / 4);
   return {.spool = spool,
           .dead_letter_bytes_max = options_.queue_failed_bytes,
@@ -699,23 +686,6 @@ ReadinessWait::State Node::readiness() {
 bool Node::has_old_cluster(const std::function<bool()>& stop_is_wanted) {
   return second_cluster_.look(options_, *cluster_, *store_, *queue_, stop_is_wanted) ==
          SecondCluster::State::kBack;
-}
-
-bool Node::resumes_after_handover() {
-  using Resume = restore::Service::Resume;
-  const Resume way = restore_.resume();
-  if (way == Resume::kNot) return false;
-  if (way == Resume::kByRestore) {
-    FileSystem& files = posix_file_system();
-    const snapshot::DatabaseFiles& paths = store_->paths();
-    Status status = files.replace_file(paths.handed_over(), {});
-    if (status.ok())
-      status = replica::decide_fresh_start(files, paths, store_->member().cluster_id()).status();
-    if (!status.ok()) fail_hard(status);
-  }
-  // All writes are archived, and the other members may have stopped already.
-  stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
-  return true;
 }
 
 }  // namespace rqlite::rqlited

@@ -145,6 +145,8 @@ class Node final : private Drain::Node {
   Status put_away_if_removed();
   void forget_put_away();
 
+  // It is unknown which of the last writes are on disk, and no destructor can change that.
+  [[noreturn]] static void fail_hard(const Status& why);
   bool stop(const Drain::Options& options, bool completes_archive);
   bool leads() override;
   bool has_leader() override;
@@ -159,6 +161,7 @@ class Node final : private Drain::Node {
   static std::size_t request_bytes_max(const Options& options);
 
   const Options options_;
+  const snapshot::DatabaseFiles paths_{options_.data_directory};
   const SystemClock clock_;
   const ProcessStatus process_{clock_};
   MemoryBudget budget_{request_bytes_max(options_)};

@@ -1,5 +1,6 @@
-// How a node stops: what Drain asks of it.
+// How a node stops, and what Drain asks of it.
 #include <chrono>
+#include <cstdlib>
 #include <utility>
 
 #include "api/http/admin/status.h"
@@ -7,6 +8,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/node.h"
+#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
@@ -30,6 +32,27 @@ bool Node::stop(bool leaves) {
 void Node::stop_for_other_release() {
   // The log names each queued request that is at risk.
   stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
+}
+
+void Node::fail_hard(const Status& why) {
+  log("rqlited", "this node cannot continue, so it exits: {}", why.text());
+  std::_Exit(1);
+}
+
+bool Node::resumes_after_handover() {
+  using Resume = restore::Service::Resume;
+  const Resume way = restore_.resume();
+  if (way == Resume::kNot) return false;
+  if (way == Resume::kByRestore) {
+    FileSystem& files = posix_file_system();
+    Status status = files.replace_file(paths_.handed_over(), {});
+    if (status.ok())
+      status = replica::decide_fresh_start(files, paths_, store_->member().cluster_id()).status();
+    if (!status.ok()) fail_hard(status);
+  }
+  // All writes are archived, and the other members may have stopped already.
+  stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
+  return true;
 }
 
 bool Node::stop(const Drain::Options& options, bool completes_archive) {
