@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "common/base/base64.h"
+#include "common/base/text.h"
 #include "common/json/json.h"
 #include "common/sql/control.h"
 
@@ -63,14 +63,9 @@ Enum read_type(ondemand::value value, const std::array<std::string_view, kCount>
 }
 
 std::int64_t integer_in(const std::optional<std::string>& text) {
-  constexpr const char* kNoInteger =
-      "the value of an integer must be a string with 64 bits at most";
-  require(text.has_value(), kNoInteger);
-  std::int64_t integer = 0;
-  const char* const end = text->data() + text->size();
-  const auto [stop, error] = std::from_chars(text->data(), end, integer);
-  require(error == std::errc() && stop == end, kNoInteger);
-  return integer;
+  const std::optional<std::int64_t> integer = text ? to_number<std::int64_t>(*text) : std::nullopt;
+  require(integer.has_value(), "the value of an integer must be a string with 64 bits at most");
+  return *integer;
 }
 
 void read_value(ondemand::object object, Argument& to) {

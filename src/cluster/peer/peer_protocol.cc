@@ -386,10 +386,8 @@ std::optional<command::Origin> origin_of(const net::Request& request) {
 std::string to_text(raft::RaftId id) { return fmt::format("{:016x}", id.value()); }
 
 std::optional<raft::RaftId> raft_id_of(std::string_view text) {
-  std::uint64_t value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value, 16);
-  if (error != std::errc() || stop != end || value == 0) return std::nullopt;
+  const std::uint64_t value = to_number(text, 16).value_or(0);
+  if (value == 0) return std::nullopt;
   return raft::RaftId(value);
 }
 

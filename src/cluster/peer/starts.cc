@@ -2,27 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <utility>
 
 #include "common/base/advice.h"
 #include "common/base/text.h"
 
 namespace rqlite::peer {
-namespace {
-
-// Takes a hexadecimal number, and `end` after it, from the front of `text`.
-template <typename Number>
-bool take(std::string_view& text, Number& number, char end) {
-  const char* const last = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), last, number, 16);
-  if (error != std::errc() || stop == last || *stop != end) return false;
-  text.remove_prefix(static_cast<std::size_t>(stop - text.data()) + 1);
-  return true;
-}
-
-}  // namespace
-
 void StartHistory::add(Start start) {
   count++;
   latest.push_back(start);
@@ -39,11 +24,12 @@ std::string to_text(const StartHistory& history) {
 
 std::optional<StartHistory> start_history_of(std::string_view text) {
   StartHistory history;
-  if (!take(text, history.count, ':')) return std::nullopt;
+  if (!take_integer(text, history.count, ':', 16)) return std::nullopt;
   while (!text.empty() && history.latest.size() < StartHistory::kLatestMax) {
     StartHistory::Start& start = history.latest.emplace_back();
     std::uint64_t end = 0;
-    if (!take(text, start.id, '-') || !take(text, end, ',')) return std::nullopt;
+    if (!take_integer(text, start.id, '-', 16) || !take_integer(text, end, ',', 16))
+      return std::nullopt;
     start.log_end = raft::Index(end);
   }
   if (!text.empty() || history.latest.empty() || history.latest.size() > history.count) {
@@ -165,7 +151,8 @@ void Starts::decode(BytesView text) {
   while (!text.empty()) {
     std::uint64_t member = 0;
     SeenStart seen;
-    if (!take(text, member, ' ') || !take(text, seen.count, ' ') || !take(text, seen.id, '\n')) {
+    if (!take_integer(text, member, ' ', 16) || !take_integer(text, seen.count, ' ', 16) ||
+        !take_integer(text, seen.id, '\n', 16)) {
       return;
     }
     seen_.emplace(member, seen);

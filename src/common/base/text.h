@@ -73,13 +73,25 @@ inline std::vector<std::string_view> split_trimmed(std::string_view text, char s
   return parts;
 }
 
-// Nullopt unless `text` is an unsigned decimal number that fits.
-inline std::optional<std::uint64_t> to_number(std::string_view text) {
-  std::uint64_t number = 0;
+// Nullopt unless `text` is an integer that fits. Only a signed one may have a sign, and only "-".
+template <typename Number = std::uint64_t>
+std::optional<Number> to_number(std::string_view text, int base = 10) {
+  Number number = 0;
   const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (text.empty() || error != std::errc() || stop != end) return std::nullopt;
+  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
+  if (error != std::errc() || stop != end) return std::nullopt;
   return number;
+}
+
+// Takes an integer, and `end` after it, from the start of `text`.
+template <typename Number>
+bool take_integer(std::string_view& text, Number& to, char end, int base = 10) {
+  const std::size_t at = text.find(end);
+  const std::optional<Number> number = to_number<Number>(text.substr(0, at), base);
+  if (!number || at == std::string_view::npos) return false;
+  to = *number;
+  text.remove_prefix(at + 1);
+  return true;
 }
 
 // Percent-encodes what the path or query of a URL must not contain. Slashes stay.

@@ -1,6 +1,6 @@
 #include "common/net/host_port.h"
 
-#include <charconv>
+#include "common/base/text.h"
 
 namespace rqlite::net {
 namespace {
@@ -27,12 +27,8 @@ Result<HostPort> HostPort::parse(std::string_view text) {
     return invalid_address(text, "unexpected bracket in address");
   }
   if (host.empty()) return invalid_address(text, "missing host in address");
-  const std::string_view digits = text.substr(colon + 1);
-  std::uint16_t port = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (error != std::errc() || end != digits.data() + digits.size() || port == 0) {
-    return invalid_address(text, "invalid port");
-  }
+  const std::uint16_t port = to_number<std::uint16_t>(text.substr(colon + 1)).value_or(0);
+  if (port == 0) return invalid_address(text, "invalid port");
   return HostPort{std::string(host), port};
 }
 

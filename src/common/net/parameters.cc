@@ -17,10 +17,7 @@ bool is_integer(std::string_view text) {
     text.remove_prefix(1);
     if (text.starts_with('-')) return false;
   }
-  std::int64_t value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  return !text.empty() && error == std::errc() && stop == end;
+  return to_number<std::int64_t>(text).has_value();
 }
 
 }  // namespace

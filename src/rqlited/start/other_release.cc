@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
@@ -18,6 +17,7 @@
 #include <vector>
 
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "storage/command/level.h"
 #include "storage/sqlite/maintenance.h"
 
@@ -34,13 +34,10 @@ struct LaterRelease {
 std::optional<LaterRelease> later_release() {
   const char* const value = std::getenv(kVariable);
   if (value == nullptr) return std::nullopt;
-  const std::string text(value);
-  const std::size_t colon = text.find(':');
+  std::string_view text(value);
   LaterRelease later;
-  const char* const end = text.data() + std::min(colon, text.size());
-  const auto [stop, error] = std::from_chars(text.data(), end, later.level);
-  if (colon == std::string::npos || error != std::errc() || stop != end) return std::nullopt;
-  later.program = text.substr(colon + 1);
+  if (!take_integer(text, later.level, ':')) return std::nullopt;
+  later.program = text;
   return later;
 }
 

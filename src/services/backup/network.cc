@@ -1,6 +1,5 @@
 #include "services/backup/network.h"
 
-#include <charconv>
 #include <cstdint>
 #include <ctime>
 #include <optional>
@@ -24,12 +23,9 @@ std::optional<char32_t> referred(std::string_view name) {
   if (!name.starts_with('#')) return std::nullopt;
   const bool is_hex = name.starts_with("#x");
   name.remove_prefix(is_hex ? 2 : 1);
-  std::uint32_t code = 0;
-  const auto [stop, error] =
-      std::from_chars(name.data(), name.data() + name.size(), code, is_hex ? 16 : 10);
-  const bool is_whole = error == std::errc() && stop == name.data() + name.size();
-  if (!is_whole || code > 0x10ffff) return std::nullopt;
-  return code;
+  const std::optional<std::uint32_t> code = to_number<std::uint32_t>(name, is_hex ? 16 : 10);
+  if (!code || *code > 0x10ffff) return std::nullopt;
+  return *code;
 }
 
 std::string without_references(std::string_view text) {

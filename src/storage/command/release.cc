@@ -1,6 +1,6 @@
 #include "storage/command/release.h"
 
-#include <charconv>
+#include "common/base/text.h"
 
 namespace rqlite::command {
 
@@ -11,12 +11,8 @@ std::string to_text(const Release& release) {
 
 std::optional<Release> release_of(std::string_view text) {
   Release release;
-  for (std::uint32_t* number : {&release.level_max, &release.level}) {
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, *number);
-    if (error != std::errc() || stop == end || *stop != ' ') return std::nullopt;
-    text.remove_prefix(static_cast<std::size_t>(stop + 1 - text.data()));
-  }
+  if (!take_integer(text, release.level_max, ' ')) return std::nullopt;
+  if (!take_integer(text, release.level, ' ')) return std::nullopt;
   release.sqlite = text;
   return release;
 }

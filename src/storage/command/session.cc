@@ -1,20 +1,11 @@
 #include "storage/command/session.h"
 
-#include <charconv>
+#include "common/base/text.h"
 
 namespace rqlite::command {
 namespace {
 
 constexpr std::string_view kSessionStart = "-- session ";
-
-// Takes a number, and the blank after it, from the start of `text`.
-bool take_number(std::string_view& text, std::int64_t& to) {
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, to);
-  if (error != std::errc() || stop == end || *stop != ' ') return false;
-  text = {stop + 1, end};
-  return true;
-}
 
 }  // namespace
 
@@ -31,7 +22,8 @@ std::optional<Session> session_in(std::string_view text) {
   if (text.empty()) return session;
   if (!text.starts_with(kSessionStart)) return std::nullopt;
   text.remove_prefix(kSessionStart.size());
-  if (!take_number(text, session.last_insert_rowid) || !take_number(text, session.changes)) {
+  if (!take_integer(text, session.last_insert_rowid, ' ') ||
+      !take_integer(text, session.changes, ' ')) {
     return std::nullopt;
   }
   const std::string_view foreign_keys = text.substr(0, text.find('\n'));

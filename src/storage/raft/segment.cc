@@ -4,9 +4,9 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "common/base/check.h"
+#include "common/base/text.h"
 
 namespace rqlite::raft {
 namespace {
@@ -205,11 +205,7 @@ std::string segment_path(const std::string& directory, std::uint64_t sequence) {
 std::optional<std::uint64_t> segment_sequence(const std::string& file_name) {
   constexpr std::size_t kDigits = 16;
   if (file_name.size() != kDigits + 4 || !file_name.ends_with(".seg")) return std::nullopt;
-  std::uint64_t sequence = 0;
-  const char* end = file_name.data() + kDigits;
-  const auto [stop, error] = std::from_chars(file_name.data(), end, sequence, 16);
-  if (error != std::errc() || stop != end) return std::nullopt;
-  return sequence;
+  return to_number(std::string_view(file_name).substr(0, kDigits), 16);
 }
 
 Result<Segment> make_segment(FileSystem& files, const std::string& directory,

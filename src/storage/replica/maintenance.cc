@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -26,10 +25,8 @@ using namespace std::chrono_literals;
 constexpr std::int64_t kMillisecondsMax = 9'000'000'000'000;
 
 std::optional<WallTime> parse_time(std::string_view word) {
-  std::int64_t number = 0;
-  const auto [stop, error] = std::from_chars(word.data(), word.data() + word.size(), number);
-  const bool whole = error == std::errc() && stop == word.data() + word.size();
-  if (!whole || number < 0 || number > kMillisecondsMax) return std::nullopt;
+  const std::int64_t number = to_number<std::int64_t>(word).value_or(-1);
+  if (number < 0 || number > kMillisecondsMax) return std::nullopt;
   return WallTime(milliseconds(number));
 }
 
