@@ -9,7 +9,7 @@
 #include <climits>
 #include <optional>
 
-#include "api/auth/base64url.h"
+#include "common/base/base64.h"
 #include "common/base/check.h"
 #include "common/base/text.h"
 

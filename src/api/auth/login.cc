@@ -49,9 +49,7 @@ std::optional<Login> parse_web_token(std::string_view header) {
 std::string bearer_as_basic(std::string_view header) {
   const std::optional<Login> login = parse_bearer_token(header);
   if (!login || parse_web_token(header)) return std::string(header);
-  std::string basic = "Basic ";
-  append_base64(basic, login->user + ":" + login->password);
-  return basic;
+  return "Basic " + encode_base64(login->user + ":" + login->password);
 }
 
 std::string fingerprint_of(const Login& login) {

@@ -9,7 +9,7 @@
 #include <cmath>
 #include <set>
 
-#include "api/auth/base64url.h"
+#include "common/base/base64.h"
 #include "common/base/json_text.h"
 
 namespace rqlite::auth {

@@ -115,9 +115,7 @@ std::string baton_of(const StreamState& state) {
     to.add_sint64(BatonField::kTextId, id);
     to.add_string(BatonField::kText, text);
   }
-  std::string baton;
-  append_base64(baton, encoded);
-  return baton;
+  return encode_base64(encoded);
 }
 
 std::optional<StreamState> state_in(std::string_view baton) {

@@ -97,11 +97,10 @@ std::optional<net::Response> check_revision(const Envelope& envelope, std::strin
 // A proxy may have allowed the request by its header fields alone, so they must match the body.
 std::optional<net::Response> check_header(const Envelope& envelope, const net::Headers& headers,
                                           std::string_view name, std::string_view expected) {
-  Bytes encoded = "=?base64?";
-  append_base64(encoded, expected);
+  const std::string encoded = "=?base64?" + encode_base64(expected) + "?=";
   const std::vector<std::string_view> values = headers.values(name);
   if (values.size() == 1 &&
-      (values.front() == expected || (name == kToolHeader && values.front() == encoded + "?="))) {
+      (values.front() == expected || (name == kToolHeader && values.front() == encoded))) {
     return std::nullopt;
   }
   return rpc_error(400, envelope, RpcError::kHeaderMismatch,

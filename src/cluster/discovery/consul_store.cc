@@ -312,9 +312,8 @@ HttpCall ConsulStore::call_for(const std::string& target) const {
   call.target = target;
   if (!config_.token.empty()) call.headers.emplace_back("X-Consul-Token", config_.token);
   if (!config_.username.empty()) {
-    Bytes login = "Basic ";
-    append_base64(login, config_.username + ":" + config_.password);
-    call.headers.emplace_back("Authorization", std::move(login));
+    const std::string pair = config_.username + ":" + config_.password;
+    call.headers.emplace_back("Authorization", "Basic " + encode_base64(pair));
   }
   return call;
 }

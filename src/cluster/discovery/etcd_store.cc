@@ -98,13 +98,7 @@ enum class GrpcCode : std::int64_t {
   kUnauthenticated = 16,
 };
 
-std::string base64(BytesView bytes) {
-  Bytes text;
-  append_base64(text, bytes);
-  return text;
-}
-
-std::string key_text(const std::string& key) { return base64("/" + key); }
+std::string key_text(const std::string& key) { return encode_base64("/" + key); }
 
 GrpcCode code_in(const HttpAnswer& answer) {
   const Result<ConfigObject> object = ConfigObject::parse(answer.body);
@@ -181,7 +175,7 @@ Result<std::optional<Bytes>> read_range(BytesView json) {
 Bytes pair_json(const std::string& key, const Bytes& value) {
   JsonMembers pair;
   pair.add("key", key_text(key));
-  pair.add("value", base64(value));
+  pair.add("value", encode_base64(value));
   return pair.to_json();
 }
 

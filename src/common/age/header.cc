@@ -32,8 +32,7 @@ Status corrupt_header(const std::string& why) {
 }
 
 Bytes to_unpadded_base64(BytesView bytes) {
-  Bytes text;
-  append_base64(text, bytes);
+  Bytes text = encode_base64(bytes);
   while (text.ends_with('=')) text.pop_back();
   return text;
 }

@@ -1,5 +1,6 @@
 #include "common/base/base64.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -33,6 +34,12 @@ void append_base64(Bytes& to, BytesView bytes) {
   }
 }
 
+std::string encode_base64(BytesView bytes) {
+  std::string text;
+  append_base64(text, bytes);
+  return text;
+}
+
 std::optional<Bytes> decode_base64(std::string_view text) {
   if (text.size() % 4 != 0) return std::nullopt;
   const std::size_t letters = text.size() - (text.ends_with("==")  ? 2
@@ -60,6 +67,22 @@ std::optional<Bytes> decode_base64(std::string_view text) {
 std::optional<Bytes> decode_base64_leniently(std::string_view text) {
   if (text.size() % 4 == 0 || text.ends_with('=')) return decode_base64(text);
   return decode_base64(Bytes(text).append(4 - text.size() % 4, '='));
+}
+
+std::string encode_base64url(BytesView bytes) {
+  std::string text = encode_base64(bytes);
+  std::erase(text, '=');
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  return text;
+}
+
+std::optional<Bytes> decode_base64url(std::string_view text) {
+  if (text.find_first_of("+/=") != std::string_view::npos) return std::nullopt;
+  std::string standard(text);
+  std::ranges::replace(standard, '-', '+');
+  std::ranges::replace(standard, '_', '/');
+  return decode_base64_leniently(standard);
 }
 
 }  // namespace rqlite

@@ -22,9 +22,7 @@ std::string accept_value_for(std::string_view key) {
   const std::string text = std::string(key) + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";  // RFC 6455
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
   SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
-  std::string value;
-  append_base64(value, {reinterpret_cast<const char*>(digest.data()), digest.size()});
-  return value;
+  return encode_base64({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 std::vector<std::string_view> offered_subprotocols(const Headers& headers) {

@@ -135,9 +135,7 @@ Result<net::HeaderFields> join_login(const Options& options) {
       return Status(Code::kInvalid, "-join-as needs the password of " + each.user +
                                         " in clear, and the credentials file has a hash");
     }
-    Bytes value = "Basic ";
-    append_base64(value, each.user + ":" + *each.password);
-    login = {{"Authorization", value}};
+    login = {{"Authorization", "Basic " + encode_base64(each.user + ":" + *each.password)}};
   }
   return login;
 }

@@ -25,12 +25,10 @@ Result<history::Base> take_start(BytesView& bytes) {
 }  // namespace
 
 Bytes BaseContent::encode() const {
-  Bytes block;
-  append_base64(block, history::encode_base(start));
   JsonMembers members;
   members.add("backup", backup);
   members.add("sha256", sha256);
-  members.add("start", block);
+  members.add("start", encode_base64(history::encode_base(start)));
   return members.to_json();
 }
 

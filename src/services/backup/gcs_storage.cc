@@ -153,9 +153,7 @@ Status GcsStorage::check(const std::string& name, File& content, const Bytes& de
     RETURN_IF_ERROR(object->read("md5Hash", stored_digest));
     RETURN_IF_ERROR(object->read("generation", generation));
   }
-  Bytes expected;
-  append_base64(expected, *digest);
-  const bool is_same = to_number(stored_size) == *size && stored_digest == expected;
+  const bool is_same = to_number(stored_size) == *size && stored_digest == encode_base64(*digest);
   const Result<bool> same = is_same ? true : has_same(*this, name, content);
   if (generation.empty()) return accept(same, {});
   return accept(same, [&] {

@@ -4,7 +4,6 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -31,15 +30,6 @@ struct FreeOpenSsl {
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
 };
-
-std::string base64_for_urls(BytesView bytes) {
-  Bytes text;
-  append_base64(text, bytes);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  text.resize(text.find_last_not_of('=') + 1);
-  return text;
-}
 
 // RSA with SHA-256, known as RS256.
 Result<Bytes> sign(const std::string& private_key, BytesView text) {
@@ -89,10 +79,10 @@ Result<std::string> make_assertion(const ServiceAccount& account, WallTime now) 
   claims.add_json("iat", std::to_string(seconds.count()));
   claims.add_json("exp", std::to_string((seconds + kValidFor).count()));
   const std::string text =
-      base64_for_urls(R"({"alg":"RS256","typ":"JWT"})") + "." + base64_for_urls(claims.to_json());
+      encode_base64url(R"({"alg":"RS256","typ":"JWT"})") + "." + encode_base64url(claims.to_json());
   const Result<Bytes> signature = sign(account.private_key, text);
   if (!signature.ok()) return signature.error();
-  return text + "." + base64_for_urls(*signature);
+  return text + "." + encode_base64url(*signature);
 }
 
 GoogleToken::GoogleToken(std::function<Result<ServiceAccount>()> account, Send send,

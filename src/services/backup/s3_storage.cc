@@ -69,10 +69,7 @@ Status outcome_of(const curl::Response& response) {
 // Buckets with Object Lock refuse uploads without a checksum, and this is the one that all services
 // know. Systems in FIPS mode do without.
 void add_checksum(curl::Headers& to, const Bytes& md5) {
-  if (md5.empty()) return;
-  Bytes text;
-  append_base64(text, md5);
-  to.emplace_back("Content-MD5", std::move(text));
+  if (!md5.empty()) to.emplace_back("Content-MD5", encode_base64(md5));
 }
 
 // Sends `size` bytes of `content` from `offset` on, whose checksum is `md5`.

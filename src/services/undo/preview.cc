@@ -28,12 +28,8 @@ Bytes value_json(const sqlite::ValueView& value, std::size_t bytes_max) {
     append_json_real(json, value.real);
     return json;
   }
-  Bytes text;
-  if (value.type == sqlite::ValueType::kBlob) {
-    append_base64(text, value.bytes.substr(0, bytes_max));
-  } else {
-    text = value.bytes.substr(0, bytes_max);
-  }
+  const BytesView shown = value.bytes.substr(0, bytes_max);
+  Bytes text = value.type == sqlite::ValueType::kBlob ? encode_base64(shown) : Bytes(shown);
   if (value.bytes.size() > bytes_max) text += fmt::format("... ({} bytes)", value.bytes.size());
   append_json_string(json, text);
   return json;

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "api/auth/base64url.h"
+#include "common/base/base64.h"
 
 namespace rqlite::auth {
 namespace {

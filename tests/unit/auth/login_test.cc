@@ -12,18 +12,12 @@ namespace {
 
 using namespace std::string_literals;
 
-std::string base64(BytesView bytes) {
-  Bytes text;
-  append_base64(text, bytes);
-  return text;
-}
-
 // The login in the header "Basic <base64 of pair>", as "user|password"; "none" if there is none.
 std::string shown_login(const std::optional<Login>& login) {
   return login ? login->user + "|" + login->password : "none";
 }
 std::string of_header(std::string_view header) { return shown_login(parse_basic_auth(header)); }
-std::string of_pair(BytesView pair) { return of_header("Basic " + base64(pair)); }
+std::string of_pair(BytesView pair) { return of_header("Basic " + encode_base64(pair)); }
 
 TEST(BasicAuthTest, ReadsTheExampleOfTheStandard) {
   EXPECT_EQ(of_header("Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ=="), "Aladdin|open sesame");
@@ -110,7 +104,7 @@ TEST(BasicAuthTest, EachLoginHasOneEncoding) {
   Random random(20240602);
   int logins = 0;
   for (int round = 0; round < 200000; round++) {
-    std::string text = base64("bob:secret"s.substr(0, 5 + random.below(6)));
+    std::string text = encode_base64("bob:secret"s.substr(0, 5 + random.below(6)));
     for (auto left = random.below(3); left > 0; left--) {
       const auto at = random.below(text.size() + 1);
       const char c = "ABQgwxyz019+/=:- _"[random.below(18)];
@@ -125,7 +119,7 @@ TEST(BasicAuthTest, EachLoginHasOneEncoding) {
     const std::optional<Login> login = parse_basic_auth("Basic " + text);
     if (!login) continue;
     logins++;
-    ASSERT_EQ(base64(login->user + ":" + login->password), text);
+    ASSERT_EQ(encode_base64(login->user + ":" + login->password), text);
   }
   EXPECT_GT(logins, 1000);
 }

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string>
 
-#include "api/auth/base64url.h"
+#include "common/base/base64.h"
 
 namespace rqlite::auth {
 namespace {
