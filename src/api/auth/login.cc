@@ -11,7 +11,7 @@ namespace {
 
 // What follows `scheme` in `header`.
 std::optional<std::string_view> after_scheme(std::string_view header, std::string_view scheme) {
-  if (!equal_ignoring_case(header.substr(0, scheme.size()), scheme)) return std::nullopt;
+  if (!starts_ignoring_case(header, scheme)) return std::nullopt;
   return header.substr(scheme.size());
 }
 

@@ -211,7 +211,7 @@ Result<ConsulConfig> ConsulConfig::parse(BytesView json, const Environment& envi
     return status.with_context("tls_config");
   }
 
-  if (equal_ignoring_case(std::string_view(address).substr(0, 4), "http")) {
+  if (starts_ignoring_case(address, "http")) {
     return invalid("address should not contain HTTP or HTTPS");
   }
   fill(address, environment, "CONSUL_HTTP_ADDR");

@@ -73,6 +73,10 @@ inline std::vector<std::string_view> split_trimmed(std::string_view text, char s
   return parts;
 }
 
+inline bool starts_ignoring_case(std::string_view text, std::string_view start) {
+  return equal_ignoring_case(text.substr(0, start.size()), start);
+}
+
 // Nullopt unless `text` is an integer that fits. Only a signed one may have a sign, and only "-".
 template <typename Number = std::uint64_t>
 std::optional<Number> to_number(std::string_view text, int base = 10) {

@@ -209,7 +209,7 @@ std::optional<Request> RequestReader::head() const {
   // A proxy may send an absolute URL, whose host is this server.
   for (std::string_view scheme : {"http://", "https://"}) {
     if (target.starts_with('/')) break;
-    if (!equal_ignoring_case(target.substr(0, scheme.size()), scheme)) continue;
+    if (!starts_ignoring_case(target, scheme)) continue;
     const std::size_t end = std::min(target.find_first_of("/?", scheme.size()), target.size());
     target.remove_prefix(end);
   }

@@ -43,10 +43,6 @@ bool is_header_value(const std::string& text) {
   return std::none_of(text.begin(), text.end(), is_ascii_control);
 }
 
-bool begins_with_http(std::string_view text) {
-  return equal_ignoring_case(text.substr(0, 4), "http");
-}
-
 // A node's founding record has room for this many.
 constexpr std::int64_t kFoundersMax = 256;
 
@@ -218,7 +214,8 @@ std::optional<std::string> validate(const Options& options) {
     return "-node-verify-common-name requires -node-verify-client";
   }
   if (options.raft_addr == options.http_addr) return "HTTP and Raft addresses must differ";
-  if (begins_with_http(options.http_addr) || begins_with_http(options.http_adv_addr)) {
+  if (starts_ignoring_case(options.http_addr, "http") ||
+      starts_ignoring_case(options.http_adv_addr, "http")) {
     return "HTTP options should not include protocol (http:// or https://)";
   }
   if (!split_address(options.http_addr, host, port)) return "HTTP bind address not valid";

@@ -42,10 +42,6 @@ std::string kind_of_zip(BytesView start) {
   return "this is a ZIP archive; unpack it";
 }
 
-bool begins_with(BytesView text, std::string_view start) {
-  return equal_ignoring_case(text.substr(0, start.size()), start);
-}
-
 // Whether JSON begins here: a list or object whose first token is JSON as well. A field in brackets
 // is none.
 bool is_json(BytesView text) {
@@ -68,7 +64,7 @@ std::string other_kind(BytesView start) {
   if (start.starts_with("\xef\xbb\xbf")) start.remove_prefix(3);
   const BytesView text = trimmed(start);
   for (const std::string_view tag : {"<!doctype html", "<html", "<table", "<head", "<body"}) {
-    if (begins_with(text, tag)) {
+    if (starts_ignoring_case(text, tag)) {
       return "this is a web page (HTML). If it is a table, save it as CSV in a spreadsheet "
              "program; if "
              "it was downloaded, it may be an error page";
@@ -77,7 +73,7 @@ std::string other_kind(BytesView start) {
   if (text.starts_with("```")) {
     return "this is a part of a Markdown text; delete the lines that begin with ```";
   }
-  if (begins_with(text, "<?xml")) return "this is XML; import needs the table as CSV";
+  if (starts_ignoring_case(text, "<?xml")) return "this is XML; import needs the table as CSV";
   if (is_json(text)) return "this is JSON; import needs the table as CSV";
   return "";
 }

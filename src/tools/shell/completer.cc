@@ -32,10 +32,6 @@ constexpr std::array<std::string_view, 92> kKeywords{
     "VACUUM",  "VALUES",    "VIEW",          "WHEN",         "WHERE",
     "WITH",    "WITHOUT"};
 
-bool starts_ignoring_case(std::string_view text, std::string_view start) {
-  return equal_ignoring_case(text.substr(0, start.size()), start);
-}
-
 // Whether only the name of a table can follow.
 bool expects_table(std::string_view before) {
   const std::string_view text = trimmed(before);

@@ -88,8 +88,7 @@ void insert_rows(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   // Other tables may be created later. These are mistakes in the URL, which no resend would
   // correct.
   const std::string_view table = table_in_path(request);
-  if (table.find('/') != std::string_view::npos ||
-      equal_ignoring_case(table.substr(0, 5), "main.")) {
+  if (table.find('/') != std::string_view::npos || starts_ignoring_case(table, "main.")) {
     return queue_if_table_exists(node, std::move(request), std::move(reply));
   }
   queue_rows(node, request, std::move(reply));

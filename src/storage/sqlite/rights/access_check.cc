@@ -32,7 +32,7 @@ bool is_schema_table(std::string_view table) {
 std::string denial_of_write(const UserLimits& limits, Right right, std::string_view table) {
   // Each definition begins with a write to the schema's table.
   if (is_schema_table(table)) return limited_user_cannot("change the schema");
-  if (equal_ignoring_case(table.substr(0, 7), "sqlite_")) {
+  if (starts_ignoring_case(table, "sqlite_")) {
     return limited_user_cannot(fmt::format(R"(change "{}")", table));
   }
   return denial_unless_allowed(limits, right, table);
@@ -75,9 +75,9 @@ std::string denial_of_pragma(std::string_view name, const char* value, bool fore
 // count.
 std::string denial_of_module(const UserLimits& limits, std::string_view name) {
   constexpr std::string_view kPrefix = "pragma_";
-  const bool is_allowed = (equal_ignoring_case(name.substr(0, kPrefix.size()), kPrefix) &&
-                           only_reports(name.substr(kPrefix.size()))) ||
-                          limits.allows_by_name(Right::kRead, name);
+  const bool is_allowed =
+      (starts_ignoring_case(name, kPrefix) && only_reports(name.substr(kPrefix.size()))) ||
+      limits.allows_by_name(Right::kRead, name);
   return is_allowed ? "" : missing_right(Right::kRead, name);
 }
 

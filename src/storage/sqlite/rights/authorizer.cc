@@ -43,8 +43,7 @@ bool tells_of_layout(std::string_view table) {
 
 // Tables that the planner reads: the schema, and statistics.
 bool informs_planner(std::string_view table) {
-  return equal_ignoring_case(table.substr(0, 7), "sqlite_") &&
-         !equal_ignoring_case(table, "sqlite_sequence");
+  return starts_ignoring_case(table, "sqlite_") && !equal_ignoring_case(table, "sqlite_sequence");
 }
 
 // Whether members with equal rows may have different values in the column.
