@@ -218,12 +218,7 @@ void ProcessStatus::add_to(JsonTree& tree) const {
 }
 
 void ProcessStatus::add_to(monitoring::DebugVars& vars) const {
-  Bytes arguments = "[";
-  for (const std::string& each : arguments_) {
-    if (arguments.size() > 1) arguments += ',';
-    append_json_string(arguments, each);
-  }
-  vars["cmdline"] = arguments + "]";
+  append_json_strings(vars["cmdline"], arguments_);
   vars["memstats"] = memory();
 }
 

@@ -12,17 +12,6 @@
 namespace rqlite::hrana {
 namespace {
 
-// Appends a JSON list with what `append_one` writes for each of `items`.
-template <typename Items, typename Append>
-void append_list(Bytes& to, const Items& items, const Append& append_one) {
-  to += '[';
-  for (const auto& each : items) {
-    if (to.back() != '[') to += ',';
-    append_one(each);
-  }
-  to += ']';
-}
-
 void append_string_or_null(Bytes& to, std::string_view text) {
   if (text.empty()) {
     to += "null";
@@ -138,7 +127,7 @@ void append_rows(Bytes& to, const command::Rows& rows) {
   to += R"("rows":[)";
   for_each_row(rows, [&to](std::span<const sqlite::ValueView> values) {
     if (to.back() != '[') to += ',';
-    append_list(to, values, [&to](const sqlite::ValueView& each) { kAppendValue(to, each); });
+    append_json_list(to, values, [&to](const sqlite::ValueView& each) { kAppendValue(to, each); });
   });
   to += ']';
 }
@@ -174,12 +163,12 @@ void append_statement(Bytes& to, const StepResult& step) {
 
 void append_batch(Bytes& to, const std::vector<StepResult>& steps) {
   to += R"({"step_results":)";
-  append_list(to, steps, [&to](const StepResult& step) {
+  append_json_list(to, steps, [&to](const StepResult& step) {
     if (step.ok()) return append_statement(to, step);
     to += "null";
   });
   to += R"(,"step_errors":)";
-  append_list(to, steps, [&to](const StepResult& step) {
+  append_json_list(to, steps, [&to](const StepResult& step) {
     if (step.error) return append_error(to, *step.error);
     to += "null";
   });
@@ -191,14 +180,15 @@ void append_description(Bytes& to, const RequestResult& result) {
   const execution::Description description =
       rows ? execution::description_in(*rows) : execution::Description();
   to += R"({"params":)";
-  append_list(to, description.parameters, [&to](const std::string& name) {
+  append_json_list(to, description.parameters, [&to](const std::string& name) {
     to += R"({"name":)";
     append_string_or_null(to, name);
     to += '}';
   });
   to += R"(,"cols":)";
-  append_list(to, description.columns,
-              [&to](const auto& column) { append_column(to, column.name, column.declared_type); });
+  append_json_list(to, description.columns, [&to](const auto& column) {
+    append_column(to, column.name, column.declared_type);
+  });
   to.append(R"(,"is_explain":)").append(result.is_explain ? "true" : "false");
   to.append(R"(,"is_readonly":)").append(description.is_read_only ? "true" : "false") += '}';
 }
@@ -280,7 +270,7 @@ void append_content(Bytes& to, const RequestResult& result, std::string_view sep
 void append_plain_result(Bytes& to, const StepResult& step) {
   const command::Rows& rows = rows_of(step);
   to += R"({"columns":)";
-  append_list(to, rows.columns, [&to](const std::string& name) { append_json_string(to, name); });
+  append_json_strings(to, rows.columns);
   append_rows<append_plain_value>(to += ',', rows);
   append_statistics(to += ',', step);
   to += '}';
@@ -295,7 +285,7 @@ void append_step_begin(Bytes& to, std::size_t step, std::span<const std::string>
 
 void append_row_entry(Bytes& to, std::span<const sqlite::ValueView> values) {
   to += R"({"type":"row","row":)";
-  append_list(to, values, [&to](const sqlite::ValueView& each) { append_value(to, each); });
+  append_json_list(to, values, [&to](const sqlite::ValueView& each) { append_value(to, each); });
   to += "}\n";
 }
 

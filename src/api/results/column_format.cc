@@ -35,15 +35,6 @@ Status append_date(Bytes& to, const Result<std::string>& date) {
   return {};
 }
 
-void append_byte_array(Bytes& to, BytesView bytes) {
-  to += '[';
-  for (std::size_t i = 0; i < bytes.size(); i++) {
-    if (i > 0) to += ',';
-    append_json_integer(to, static_cast<unsigned char>(bytes[i]));
-  }
-  to += ']';
-}
-
 }  // namespace
 
 ColumnFormat::ColumnFormat(std::string_view type, bool verbatim)
@@ -104,7 +95,8 @@ Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob
           (!is_verbatim_ || (!blob_array && check_utf8(value.bytes).ok()))) {
         append_json_string(to, value.bytes);
       } else if (blob_array) {
-        append_byte_array(to, value.bytes);
+        append_json_list(to, value.bytes,
+                         [&to](unsigned char each) { append_json_integer(to, each); });
       } else {
         to += '"';
         append_base64(to, value.bytes);

@@ -15,15 +15,6 @@ namespace {
 // Most responses fit, and so take a single allocation.
 constexpr std::size_t kUsualBytes = 240;
 
-void append_string_array(Bytes& to, const std::vector<std::string>& strings) {
-  to += '[';
-  for (std::size_t i = 0; i < strings.size(); i++) {
-    if (i > 0) to += ',';
-    append_json_string(to, strings[i]);
-  }
-  to += ']';
-}
-
 void append_changes(Bytes& to, const sqlite::ChangeCounts::Tables& tables) {
   const auto append_count = [&to](std::string_view action, std::uint64_t count) {
     if (count == 0) return;
@@ -147,9 +138,9 @@ void ResultsJson::begin_rows(std::vector<std::string> names, std::vector<std::st
   if (!format_.associative) {
     if (names_.empty()) return;
     json_ += "\"columns\":";
-    append_string_array(json_, names_);
+    append_json_strings(json_, names_);
     json_ += ",\"types\":";
-    append_string_array(json_, types_);
+    append_json_strings(json_, types_);
     return;
   }
   plan_objects();
@@ -305,7 +296,7 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
   }
   if (envelope.changes) append_changes(json_, *envelope.changes);
   if (envelope.schema_changed) json_ += ",\"schema_changed\":true";
-  if (!envelope.warnings.empty()) append_string_array(json_ += ",\"warnings\":", envelope.warnings);
+  if (!envelope.warnings.empty()) append_json_strings(json_ += ",\"warnings\":", envelope.warnings);
   if (!envelope.transaction.empty()) {
     json_ += ",\"transaction\":";
     append_json_string(json_, envelope.transaction);

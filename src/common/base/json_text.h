@@ -20,8 +20,24 @@ void append_json_integer(Bytes& to, std::int64_t value);
 // "1e+21" and "5e-7" beyond. Precondition: the value is finite.
 void append_json_real(Bytes& to, double value);
 
-// The same for most values, without growing a text for each: these write to `to` and return the end
-// of what they wrote. They return null for a value that must be appended.
+// Appends an array with what `append_one` appends for each of `items`.
+template <typename Items, typename Append>
+void append_json_list(Bytes& to, const Items& items, const Append& append_one) {
+  to += '[';
+  for (const auto& each : items) {
+    if (to.back() != '[') to += ',';
+    append_one(each);
+  }
+  to += ']';
+}
+
+template <typename Texts>
+void append_json_strings(Bytes& to, const Texts& texts) {
+  append_json_list(to, texts, [&to](std::string_view each) { append_json_string(to, each); });
+}
+
+// Faster for most strings and numbers, without growing a text for each: these write to `to` and
+// return the end of what they wrote. They return null for a value that must be appended.
 
 // Needs text.size() + 2 bytes.
 char* write_plain_string(char* to, std::string_view text);

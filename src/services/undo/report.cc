@@ -41,12 +41,9 @@ Bytes json_of(const std::string& text) {
 
 template <typename T>
 Bytes json_array(const std::vector<T>& all) {
-  Bytes json = "[";
-  for (const T& each : all) {
-    if (json.size() > 1) json += ',';
-    json += json_of(each);
-  }
-  return json + "]";
+  Bytes json;
+  append_json_list(json, all, [&json](const T& each) { json += json_of(each); });
+  return json;
 }
 
 }  // namespace
