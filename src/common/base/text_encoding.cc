@@ -147,6 +147,21 @@ std::size_t utf8_sequence_length(BytesView text) {
   return 0;
 }
 
+std::optional<char32_t> take_character(std::string_view& text) {
+  const auto first = static_cast<unsigned char>(text.front());
+  const std::size_t bytes = first < 0x80 ? 1 : utf8_sequence_length(text);
+  std::optional<char32_t> code;
+  if (bytes == 1) code = first;
+  if (bytes > 1) {
+    code = first & (0xff >> (bytes + 1));
+    for (const char c : text.substr(1, bytes - 1)) {
+      code = *code << 6 | (static_cast<unsigned char>(c) & 0x3f);
+    }
+  }
+  text.remove_prefix(std::max<std::size_t>(bytes, 1));
+  return code;
+}
+
 void append_utf8(Bytes& to, char32_t code) {
   if (code < 0x80) {
     to += static_cast<char>(code);

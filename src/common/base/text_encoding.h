@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/bytes.h"
 #include "common/base/file_system.h"
@@ -36,6 +38,10 @@ std::string place_in(BytesView text, std::size_t offset);
 // The length of the well-formed UTF-8 sequence at the start of `text`, whose first byte is not
 // ASCII; 0 if there is none.
 std::size_t utf8_sequence_length(BytesView text);
+
+// Removes the first character of `text`, which must not be empty, and returns it. Nullopt, after
+// removing one byte, if that is not UTF-8.
+std::optional<char32_t> take_character(std::string_view& text);
 
 // `code` must be at most 0x10ffff.
 void append_utf8(Bytes& to, char32_t code);

@@ -70,16 +70,7 @@ Alphabet alphabet_of(char32_t c) {
 
 std::u32string characters_of(BytesView utf8) {
   std::u32string characters;
-  for (std::size_t at = 0; at < utf8.size();) {
-    const auto first = static_cast<unsigned char>(utf8[at]);
-    const std::size_t length = first < 0x80 ? 1 : utf8_sequence_length(utf8.substr(at));
-    char32_t code = length == 1 ? first : first & (0x7fU >> length);
-    for (std::size_t i = 1; i < length; i++) {
-      code = code << 6 | (static_cast<unsigned char>(utf8[at + i]) & 0x3fU);
-    }
-    characters += code;
-    at += std::max<std::size_t>(length, 1);
-  }
+  while (!utf8.empty()) characters += take_character(utf8).value_or(U'\ufffd');
   return characters;
 }
 

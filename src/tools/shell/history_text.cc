@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/base/text_encoding.h"
 #include "tools/terminal/printable.h"
 
 namespace rqlite::shell {
@@ -61,7 +62,7 @@ std::string statements_of_write(JsonView write) {
 std::string shortened_for_list(std::string_view text) {
   std::string_view rest = text;
   for (std::size_t i = 0; i < kListedCharactersMax && !rest.empty(); i++) {
-    terminal::take_character(rest);
+    take_character(rest);
   }
   return std::string(text.substr(0, text.size() - rest.size())) + (rest.empty() ? "" : "...");
 }

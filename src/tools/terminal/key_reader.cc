@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/text_encoding.h"
 #include "tools/terminal/printable.h"
 
 namespace rqlite::terminal {

@@ -1,15 +1,10 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 
 namespace rqlite::terminal {
-
-// Removes the first character of `text`, which must not be empty, and returns it. Nullopt, after
-// removing one byte, if that is not UTF-8.
-std::optional<char32_t> take_character(std::string_view& text);
 
 // Whether printable() returns `text` as it is.
 bool is_printable(std::string_view text);
