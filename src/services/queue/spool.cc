@@ -110,8 +110,8 @@ bool Spool::append(const Record& record, TimePoint now) {
 }
 
 void Spool::keep_unwritten(const Record& record) {
-  unwritten_.emplace(record.number,
-                     Unwritten{record.accepted_ms, Bytes(record.payload), record.resends});
+  unwritten_.emplace(record.number, Unwritten{record.accepted_ms, Bytes(record.payload),
+                                              record.resends, record.is_awaited});
   has_unwritten_ = true;
   usage_.unwritten_requests++;
 }
@@ -315,7 +315,8 @@ Result<std::optional<Record>> Spool::read(std::uint64_t number) {
   if (!is_written(number)) {
     MutexLock lock(mutex_);
     const Unwritten& kept = unwritten_.at(number);  // only this thread erases it
-    return std::optional(Record{number, kept.accepted_ms, kept.payload, kept.resends});
+    return std::optional(
+        Record{number, kept.accepted_ms, kept.payload, kept.resends, kept.is_awaited});
   }
   if (number > reading_.last) read_on(number);
   return reading_.reader->find(number, reading_.end);

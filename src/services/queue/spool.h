@@ -102,6 +102,7 @@ class Spool {
     std::int64_t accepted_ms = 0;
     Bytes payload;
     std::uint64_t resends = 0;
+    bool is_awaited = false;
   };
   // The records up to `last` that no earlier mark covers arrived at `time`, or shortly after.
   struct Mark {
