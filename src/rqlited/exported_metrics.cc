@@ -16,10 +16,10 @@ void ExportedMetrics::start(std::function<monitoring::CounterMaps()> counters) {
       otlp::Exporter::Options{.endpoint = options_.otlp_endpoint,
                               .interval = options_.otlp_metrics_interval,
                               .uses_tls = !options_.otlp_insecure,
-                              .verifies = !options_.otlp_no_verify,
-                              .ca_file = options_.otlp_ca_cert,
-                              .certificate_file = options_.otlp_cert,
-                              .key_file = options_.otlp_key,
+                              .tls = {.ca_file = options_.otlp_ca_cert,
+                                      .certificate_file = options_.otlp_cert,
+                                      .key_file = options_.otlp_key,
+                                      .verify_server = !options_.otlp_no_verify},
                               .sender = {options_.node_id, kVersion, created_at_}},
       std::move(counters), clock_);
   is_running_ = true;

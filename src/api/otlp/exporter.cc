@@ -11,13 +11,10 @@ namespace {
 constexpr std::chrono::seconds kTimeout{10};
 
 curl::Client::Options client_options(const Exporter::Options& options) {
-  return {.ca_file = options.ca_file,
-          .certificate_file = options.certificate_file,
-          .key_file = options.key_file,
-          .verify_server = options.verifies,
-          // HTTP/2 gets through a proxy only inside of TLS.
-          .uses_proxies = options.uses_tls,
-          .speaks_http2 = true};
+  curl::Client::Options client = options.tls;
+  client.uses_proxies = options.uses_tls;  // HTTP/2 gets through a proxy only inside of TLS
+  client.speaks_http2 = true;
+  return client;
 }
 
 }  // namespace

@@ -26,11 +26,8 @@ class Exporter {
   struct Options {
     std::string endpoint;  // the collector's "host:port"; ":port": this machine
     std::chrono::nanoseconds interval{0};
-    bool uses_tls = true;  // the next four only matter with it
-    bool verifies = true;  // refuse a collector without a valid certificate
-    std::string ca_file = {};
-    std::string certificate_file = {};
-    std::string key_file = {};
+    bool uses_tls = true;
+    curl::Client::Options tls = {};  // the certificates, and whether to verify the collector
     Sender sender;
     std::chrono::nanoseconds last_timeout = std::chrono::seconds(5);  // of the last export
   };
