@@ -53,8 +53,8 @@ Decision Gate::check(const std::string& client, const std::optional<Login>& logi
   return decision;
 }
 
-Gate::Queueing Gate::verify(const std::string& client, const Login& login, Needs needs,
-                            std::function<void(Decision)> then, Need need) {
+HashQueue::Placement Gate::verify(const std::string& client, const Login& login, Needs needs,
+                                  std::function<void(Decision)> then, Need need) {
   auto check = [this, client, login, needs, need, then = std::move(then)] {
     std::shared_ptr<const Credentials> credentials;
     {
@@ -66,19 +66,10 @@ Gate::Queueing Gate::verify(const std::string& client, const Login& login, Needs
     then(std::move(decision));
   };
   const MutexLock lock(mutex_);
-  if (!hasher_) return Queueing::kTooManyWait;
-  switch (waiting_.push({client, login.user, login.password}, std::move(check))) {
-    case HashQueue::Placement::kNew:
-      hasher_->post([this] { hash_next(); });
-      return Queueing::kWaits;
-    case HashQueue::Placement::kJoined:
-      return Queueing::kWaits;
-    case HashQueue::Placement::kFull:
-      return Queueing::kTooManyWait;
-    case HashQueue::Placement::kClientHasTooMany:
-      return Queueing::kClientHasTooMany;
-  }
-  return Queueing::kTooManyWait;
+  if (!hasher_) return HashQueue::Placement::kFull;
+  const auto placement = waiting_.push({client, login.user, login.password}, std::move(check));
+  if (placement == HashQueue::Placement::kNew) hasher_->post([this] { hash_next(); });
+  return placement;
 }
 
 void Gate::hash_next() {

@@ -47,10 +47,10 @@ class Gate {
                                Needs needs, Need need = Need::kRequired) EXCLUDES(mutex_);
 
   // Decides what check() could not: calls `then` once, on the gate's thread. `then` must not block.
-  // It is not called if the outcome is an error.
-  enum class Queueing { kWaits, kTooManyWait, kClientHasTooMany };
-  Queueing verify(const std::string& client, const Login& login, Needs needs,
-                  std::function<void(Decision)> then, Need need = Need::kRequired) EXCLUDES(mutex_);
+  // It is called only if the attempt waits().
+  HashQueue::Placement verify(const std::string& client, const Login& login, Needs needs,
+                              std::function<void(Decision)> then, Need need = Need::kRequired)
+      EXCLUDES(mutex_);
 
   // See Credentials.
   [[nodiscard]] Bytes write_limits_of(std::string_view name) const EXCLUDES(mutex_) {

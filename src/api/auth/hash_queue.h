@@ -40,6 +40,9 @@ class HashQueue {
     kFull,
     kClientHasTooMany,
   };
+  friend bool waits(Placement each) {
+    return each == Placement::kNew || each == Placement::kJoined;
+  }
 
   HashQueue() : HashQueue(Limits()) {}
   explicit HashQueue(Limits limits) : limits_(limits) {}

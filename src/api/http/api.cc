@@ -349,8 +349,7 @@ void Api::may(const net::Request& request, auth::Needs needs,
   if (!login || decision.verdict != auth::Decision::Verdict::kNeedsHashing) {
     return then(std::move(decision));
   }
-  if (gate_.verify(request.client, *login, needs, then, need) != auth::Gate::Queueing::kWaits)
-    then({});
+  if (!waits(gate_.verify(request.client, *login, needs, then, need))) then({});
 }
 
 std::string Api::user_of(const net::Request& request) {
@@ -438,10 +437,10 @@ namespace {
 net::Response not_open_to_nodes() { return peer::failure({Code::kUnavailable, "store not open"}); }
 
 // The answer for a request whose password is not checked now; nullopt if it waits for that.
-std::optional<net::Response> too_many(auth::Gate::Queueing outcome) {
-  if (outcome == auth::Gate::Queueing::kWaits) return std::nullopt;
+std::optional<net::Response> too_many(auth::HashQueue::Placement outcome) {
+  if (waits(outcome)) return std::nullopt;
   net::Response response = retry_later("too many passwords wait to be checked");
-  if (outcome == auth::Gate::Queueing::kClientHasTooMany) response.status = 429;
+  if (outcome == auth::HashQueue::Placement::kClientHasTooMany) response.status = 429;
   return response;
 }
 
@@ -461,7 +460,7 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
     return decided(*route, decision, std::move(request), std::move(reply));
   }
   const auto waiting = make_pending(node_, std::move(request), reply);
-  const auth::Gate::Queueing outcome =
+  const auth::HashQueue::Placement outcome =
       gate_.verify(waiting->request().client, *login, route->needed,
                    [this, route, waiting, reply](const auth::Decision& verified) {
                      reply->post([this, route, waiting, reply, verified] {

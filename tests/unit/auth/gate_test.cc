@@ -31,10 +31,9 @@ class GateTest : public ::testing::Test {
   // The result of verify().
   static bool verify(Gate& gate, const Login& login, Permissions needed) {
     std::promise<bool> found;
-    EXPECT_EQ(
-        gate.verify("10.0.0.1", login, needed,
-                    [&](const Decision& decision) { found.set_value(decision.is_allowed()); }),
-        Gate::Queueing::kWaits);
+    EXPECT_TRUE(waits(gate.verify("10.0.0.1", login, needed, [&](const Decision& decision) {
+      found.set_value(decision.is_allowed());
+    })));
     return found.get_future().get();
   }
 
@@ -80,7 +79,7 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
   Gate gate(users({{"bob", kHashOfSecret, {kQuery}}}), nullptr, clock_);
   std::promise<void> may_go;
   const std::shared_future<void> go = may_go.get_future().share();
-  std::map<Gate::Queueing, int> outcomes;
+  std::map<HashQueue::Placement, int> outcomes;
   for (const char* client : {"a", "b", "c", "d", "e", "f"}) {
     for (int i = 0; i < 100; i++) {
       const Login login{"user" + std::to_string(i), "secret"};
@@ -89,11 +88,11 @@ TEST_F(GateTest, NumberOfWaitingHashesIsLimited) {
   }
   may_go.set_value();
   const auth::HashQueue::Limits limits;
-  const auto waits = static_cast<std::size_t>(outcomes[Gate::Queueing::kWaits]);
-  EXPECT_GE(waits, limits.attempts);
-  EXPECT_LE(waits, limits.attempts + 1) << "one has had its turn";
-  EXPECT_GT(outcomes[Gate::Queueing::kClientHasTooMany], 0);
-  EXPECT_GT(outcomes[Gate::Queueing::kTooManyWait], 0);
+  const auto waiting = static_cast<std::size_t>(outcomes[HashQueue::Placement::kNew]);
+  EXPECT_GE(waiting, limits.attempts);
+  EXPECT_LE(waiting, limits.attempts + 1) << "one has had its turn";
+  EXPECT_GT(outcomes[HashQueue::Placement::kClientHasTooMany], 0);
+  EXPECT_GT(outcomes[HashQueue::Placement::kFull], 0);
 }
 
 TEST_F(GateTest, RefusedLoginsAreForTheLog) {
@@ -115,12 +114,10 @@ TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
   std::shared_future<void> go = may_go.get_future().share();
   std::atomic<int> told = 0;
   for (int i = 0; i < 3; i++) {
-    EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery},
-                          [&, go, held](const Decision&) {
-                            told++;
-                            go.wait();
-                          }),
-              Gate::Queueing::kWaits);
+    EXPECT_TRUE(waits(gate.verify("a", {"bob", "secret"}, {kQuery}, [&, go, held](const Decision&) {
+      told++;
+      go.wait();
+    })));
   }
   while (told == 0) std::this_thread::yield();
   may_go.set_value();
@@ -128,7 +125,7 @@ TEST_F(GateTest, ClosedGateCallsNobodyAndRefusesAll) {
   EXPECT_GE(told, 1);
   EXPECT_EQ(held.use_count(), 1);
   EXPECT_EQ(gate.verify("a", {"bob", "secret"}, {kQuery}, [&](const Decision&) { told++; }),
-            Gate::Queueing::kTooManyWait);
+            HashQueue::Placement::kFull);
 }
 
 }  // namespace
