@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/base/base64.h"
+#include "common/base/flags.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/net/header_fields.h"
@@ -24,12 +25,7 @@ constexpr std::string_view kBlanks = " \t\r\n";
 Result<bool> flag(const Environment& environment, const std::string& name, bool otherwise) {
   const std::string text = environment(name).value_or("");
   if (text.empty()) return otherwise;
-  for (const char* yes : {"1", "t", "T", "TRUE", "true", "True"}) {
-    if (text == yes) return true;
-  }
-  for (const char* no : {"0", "f", "F", "FALSE", "false", "False"}) {
-    if (text == no) return false;
-  }
+  if (const std::optional<bool> value = parse_bool(text)) return *value;
   return invalid(name + " is neither true nor false");
 }
 

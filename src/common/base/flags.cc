@@ -11,16 +11,6 @@
 namespace rqlite {
 namespace {
 
-std::optional<bool> parse_bool(std::string_view text) {
-  for (std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"}) {
-    if (text == yes) return true;
-  }
-  for (std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
-    if (text == no) return false;
-  }
-  return std::nullopt;
-}
-
 // Removes the prefix for the base from `text`. A leading 0 alone means octal.
 int take_base(std::string_view& text) {
   if (text.size() < 2 || text[0] != '0') return 10;
@@ -79,6 +69,16 @@ struct TypeWord {
 };
 
 }  // namespace
+
+std::optional<bool> parse_bool(std::string_view text) {
+  for (std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"}) {
+    if (text == yes) return true;
+  }
+  for (std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
+    if (text == no) return false;
+  }
+  return std::nullopt;
+}
 
 void Flags::declare(std::string name, Target target, std::string description,
                     std::string default_text) {

@@ -13,6 +13,9 @@
 
 namespace rqlite {
 
+// A boolean in Go's syntax, such as true, T or 0.
+std::optional<bool> parse_bool(std::string_view text);
+
 // Parses command-line flags: "-name value" or "-name=value", with one dash or two; booleans only
 // "-name" or "-name=true". Flags end at the first argument that is not one, or after "--". If a
 // flag is repeated, the last value counts.
