@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/text_encoding.h"
-#include "tools/terminal/printable.h"
 
 namespace rqlite::terminal {
 namespace {
