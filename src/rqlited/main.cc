@@ -1,4 +1,4 @@
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <malloc.h>
 #include <signal.h>
 #include <unistd.h>
@@ -131,9 +131,7 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
   log("rqlited", "c++20, target architecture is {}, operating system target is linux",
       architecture());
   log("rqlited", "this is rqlite++ {}", kRelease);
-  std::string command;
-  for (const std::string& argument : arguments) command += (command.empty() ? "" : " ") + argument;
-  log("rqlited", "launch command: {}", command);
+  log("rqlited", "launch command: {}", fmt::join(arguments, " "));
   for (const std::string& text : line.settings) log("rqlited", "setting {}", text);
   for (const std::string& text : line.notices) log("rqlited", "{}", text);
   for (const std::string& name : line.unknown_variables) {

@@ -88,12 +88,6 @@ Bytes memory() {
   return text += '}';
 }
 
-double cpu_seconds() {
-  timespec used{};
-  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) * 1e-9;
-}
-
 struct Interface {
   unsigned flags = 0;
   std::string hardware_address;
@@ -156,6 +150,12 @@ void add(Interface& to, const ifaddrs& each) {
 }
 
 }  // namespace
+
+Nanos cpu_time() {
+  timespec used{};
+  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
+  return std::chrono::seconds(used.tv_sec) + Nanos(used.tv_nsec);
+}
 
 const char* architecture() {
 #if defined(__x86_64__)
@@ -229,7 +229,8 @@ void ProcessStatus::add_to(monitoring::MetricsText& text) const {
   text.gauge("process_start_time_seconds", "Unix time at which the process started.",
              std::chrono::duration<double>(started_at_.time_since_epoch()).count());
   text.gauge("process_resident_memory_bytes", "Resident memory of the process.", resident_bytes());
-  text.counter("process_cpu_seconds_total", "CPU time that the process has used.", cpu_seconds());
+  text.counter("process_cpu_seconds_total", "CPU time that the process has used.",
+               std::chrono::duration<double>(cpu_time()).count());
   text.gauge("process_threads", "Threads of the process.", static_cast<double>(threads()));
 }
 

@@ -35,4 +35,7 @@ bool is_static_program();
 // The member `network` of `/status`: this machine's interfaces and their addresses, or an error.
 json::JsonTree network_status();
 
+// Of all threads, including those that have ended.
+Nanos cpu_time();
+
 }  // namespace rqlite::rqlited

@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <fstream>
 
 #include "common/base/file_system.h"
 #include "common/base/log.h"
+#include "rqlited/process_status.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -97,11 +97,7 @@ std::string cpu_table_of_this_process(Nanos elapsed) {
   if (ids.ok()) {
     for (const std::string& id : *ids) threads.push_back(read_thread(id));
   }
-  timespec used{};
-  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-  return cpu_table(std::move(threads),
-                   std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec),
-                   elapsed);
+  return cpu_table(std::move(threads), cpu_time(), elapsed);
 }
 
 Status Profiles::create(FileSystem& files, const Paths& paths) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <ranges>
 #include <tuple>
 
 #include "api/http/origin_policy.h"
@@ -403,13 +404,7 @@ namespace {
 
 std::vector<std::string> parts_of(const std::string& text) {
   std::vector<std::string> parts;
-  if (text.empty()) return parts;
-  std::size_t at = 0;
-  for (std::size_t comma; (comma = text.find(',', at)) != std::string::npos;) {
-    parts.push_back(text.substr(at, comma - at));
-    at = comma + 1;
-  }
-  parts.push_back(text.substr(at));
+  for (const auto part : std::views::split(text, ',')) parts.emplace_back(part.begin(), part.end());
   return parts;
 }
 
