@@ -8,8 +8,7 @@ namespace rqlite::queue {
 Bytes encode_batch(const std::vector<Request>& requests, std::uint32_t level, BytesView refusal) {
   Bytes batch;
   if (!refusal.empty()) {
-    for (std::size_t i = 0; i < requests.size(); i++)
-      command::append_refused_request(batch, refusal);
+    for (std::size_t i = 0; i < requests.size(); i++) batch += command::refused_request(refusal);
     return batch;
   }
   // For a request's time, and for the fields that make the batch a log entry.

@@ -11,7 +11,7 @@ Request spooled_request(std::uint64_t number, const std::optional<Record>& recor
   request.number = number;
   // A malformed request in the log would stop every member.
   if (!record || !command::is_one_request(record->payload)) {
-    command::append_refused_request(request.encoded, "lost from the spool");
+    request.encoded = command::refused_request("lost from the spool");
     return request;
   }
   request.encoded = record->payload;

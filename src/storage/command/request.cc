@@ -320,10 +320,12 @@ void append_empty_request(Bytes& to) {
   batch.add_bytes(kRequestField, "", 0);
 }
 
-void append_refused_request(Bytes& to, BytesView why) {
-  protozero::pbf_writer batch(to);
-  protozero::pbf_writer request(batch, kRequestField);
-  request.add_bytes(RequestField::kRefusal, why.data(), why.size());
+Bytes refused_request(BytesView why) {
+  Bytes request;
+  protozero::pbf_writer(request).add_bytes(RequestField::kRefusal, why.data(), why.size());
+  Bytes batch;
+  append_request(batch, request);
+  return batch;
 }
 
 void append_request(Bytes& to, BytesView request, const std::optional<std::uint64_t>& runs_max) {

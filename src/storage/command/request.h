@@ -151,8 +151,8 @@ class RequestBuilder {
 // Appends a request without statements, as a placeholder that does nothing.
 void append_empty_request(Bytes& to);
 
-// Appends a placeholder for a request that cannot be stored. It only fails with `why`.
-void append_refused_request(Bytes& to, BytesView why);
+// A batch with a placeholder for a request that cannot be stored. It only fails with `why`.
+Bytes refused_request(BytesView why);
 
 // Appends `request`, the content of one kRequestField. With `runs_max`, only so many of its
 // statements run: its time was up before the others.

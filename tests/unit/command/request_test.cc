@@ -111,7 +111,7 @@ TEST(RequestTest, MayRunInPart) {
 TEST(RequestTest, MayDoNothingInItsPlace) {
   Bytes batch = batch_of({"a"});
   append_empty_request(batch);
-  append_refused_request(batch, "too large");
+  batch += refused_request("too large");
   const Bytes encoded = encode_command(batch, {});
   const std::optional<Command> command = decode_command(encoded);
   ASSERT_EQ(command->requests.size(), 3u);
@@ -236,7 +236,7 @@ TEST(RequestTest, StatementsAreCountedAcrossRequests) {
   Bytes batch;
   EXPECT_EQ(statements_in(batch), 0u);
   append_empty_request(batch);
-  append_refused_request(batch, "why");
+  batch += refused_request("why");
   EXPECT_EQ(statements_in(batch), 0u);
   {
     RequestBuilder builder(batch, {.transaction = true}, "key");

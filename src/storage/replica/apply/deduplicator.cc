@@ -21,11 +21,7 @@ constexpr const char* kForwardedTooLate =
 // Takes the place of a request that an earlier entry has applied, so that the others keep their
 // numbers.
 BytesView request_that_has_run() {
-  static const Bytes kBatch = [] {
-    Bytes batch;
-    command::append_refused_request(batch, command::kOutcomeNotKept);
-    return batch;
-  }();
+  static const Bytes kBatch = command::refused_request(command::kOutcomeNotKept);
   return command::first_request(kBatch);
 }
 

@@ -195,9 +195,7 @@ std::unique_ptr<WriteCallback> LongWrites::take_callback(Attempt& attempt) {
 }
 
 void LongWrites::refuse(const Attempt& attempt, Held held, BytesView why) {
-  Bytes refusal;
-  command::append_refused_request(refusal, why);
-  Bytes command = held.write.encode(std::move(refusal), next_header(attempt));
+  Bytes command = held.write.encode(command::refused_request(why), next_header(attempt));
   auto then = [this, callback = std::move(held.write.callback)](Result<Applied> outcome) {
     if (outcome.ok()) return callback->applied(outcome->index, std::move(outcome->results));
     owes_entry_ = true;

@@ -125,8 +125,11 @@ Status Preflight::run(Machine& machine, DeferredWrite& write, WritePlan& plan,
   if (std::ranges::all_of(found.refusals, &std::string::empty)) return {};
   Bytes changed;
   for (std::size_t i = 0; i < requests.size(); i++) {
-    found.refusals[i].empty() ? command::append_request(changed, requests[i])
-                              : command::append_refused_request(changed, found.refusals[i]);
+    if (found.refusals[i].empty()) {
+      command::append_request(changed, requests[i]);
+    } else {
+      changed += command::refused_request(found.refusals[i]);
+    }
   }
   write.batch = std::move(changed);
   return {};

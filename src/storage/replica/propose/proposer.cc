@@ -170,8 +170,7 @@ void Proposer::submit(Write write, Machine* machine) {
     case kRefuse:
       return write.callback->failed(plan.why);
     case kRefuseInLog:
-      write.batch.clear();
-      command::append_refused_request(write.batch, plan.why.text());
+      write.batch = command::refused_request(plan.why.text());
       return propose(std::move(write), plan.header);
   }
 }

@@ -13,11 +13,8 @@ namespace rqlite::replica {
 namespace {
 
 BytesView request_that_is_skipped() {
-  static const Bytes kBatch = [] {
-    Bytes batch;
-    command::append_refused_request(batch, "the request was left out when the node was recovered");
-    return batch;
-  }();
+  static const Bytes kBatch =
+      command::refused_request("the request was left out when the node was recovered");
   return command::first_request(kBatch);
 }
 
