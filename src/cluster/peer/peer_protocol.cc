@@ -370,16 +370,13 @@ std::optional<command::Origin> origin_of(const net::Request& request) {
   const std::optional<std::string_view> field = header_of(request, kOriginHeader);
   if (!field) return std::nullopt;
   command::Origin origin;
-  const char* at = field->data();
-  const char* const end = at + field->size();
-  for (std::uint64_t* each :
-       {&origin.member, &origin.epoch, &origin.number, &origin.answered_below}) {
-    if (each != &origin.member && (at == end || *at++ != '-')) return std::nullopt;
-    const auto [stop, error] = std::from_chars(at, end, *each, 16);
-    if (error != std::errc()) return std::nullopt;
-    at = stop;
+  std::string_view text = *field;
+  for (std::uint64_t* each : {&origin.member, &origin.epoch, &origin.number}) {
+    if (!take_integer(text, *each, '-', 16)) return std::nullopt;
   }
-  if (at != end) return std::nullopt;
+  const std::optional<std::uint64_t> answered_below = to_number(text, 16);
+  if (!answered_below) return std::nullopt;
+  origin.answered_below = *answered_below;
   return origin;
 }
 
