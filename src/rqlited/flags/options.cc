@@ -334,6 +334,20 @@ CommandLine exit_with(int code, std::string output) {
 
 CommandLine fatal(const std::string& why) { return exit_with(1, "fatal: " + why + "\n"); }
 
+std::vector<std::string> parts_of(const std::string& text) {
+  std::vector<std::string> parts;
+  for (const auto part : std::views::split(text, ',')) parts.emplace_back(part.begin(), part.end());
+  return parts;
+}
+
+std::optional<raft::LogLevel> known_log_level(std::string_view text) {
+  if (equal_ignoring_case(text, "ERROR")) return raft::LogLevel::kError;
+  if (equal_ignoring_case(text, "WARN")) return raft::LogLevel::kWarn;
+  if (equal_ignoring_case(text, "INFO")) return raft::LogLevel::kInfo;
+  if (equal_ignoring_case(text, "DEBUG")) return raft::LogLevel::kDebug;
+  return std::nullopt;
+}
+
 }  // namespace
 
 CommandLine parse_command_line(const std::vector<std::string>& arguments,
@@ -400,16 +414,6 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   return line;
 }
 
-namespace {
-
-std::vector<std::string> parts_of(const std::string& text) {
-  std::vector<std::string> parts;
-  for (const auto part : std::views::split(text, ',')) parts.emplace_back(part.begin(), part.end());
-  return parts;
-}
-
-}  // namespace
-
 std::vector<std::string> Options::extensions() const { return parts_of(extensions_path); }
 
 std::vector<std::string> Options::join() const { return parts_of(join_text); }
@@ -423,18 +427,6 @@ std::uint16_t Options::raft_port() const {
   const std::optional<std::uint64_t> port = to_number(raft_addr.substr(raft_addr.rfind(':') + 1));
   return static_cast<std::uint16_t>(port.value_or(0));  // validated before
 }
-
-namespace {
-
-std::optional<raft::LogLevel> known_log_level(std::string_view text) {
-  if (equal_ignoring_case(text, "ERROR")) return raft::LogLevel::kError;
-  if (equal_ignoring_case(text, "WARN")) return raft::LogLevel::kWarn;
-  if (equal_ignoring_case(text, "INFO")) return raft::LogLevel::kInfo;
-  if (equal_ignoring_case(text, "DEBUG")) return raft::LogLevel::kDebug;
-  return std::nullopt;
-}
-
-}  // namespace
 
 std::vector<std::string> Options::warnings() const {
   std::vector<std::string> texts;
