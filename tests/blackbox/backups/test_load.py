@@ -146,13 +146,14 @@ def test_database_file_is_recognized_by_its_header(crew):
 
 
 def test_other_parameters_than_response_format_are_ignored(crew, home):
-    flags = ("associative", "raft_index", "transaction", "blob_array", "noparse", "queue", "wait")
+    flags = ("associative", "transaction", "blob_array", "noparse", "queue", "wait")
     assert load(crew, "UPDATE crew SET name='kim' WHERE id=1 RETURNING id, name", *flags).text == (
         '{"results":[{"columns":["id","name"],"types":["integer","text"],"values":[[1,"kim"]]}]}')
     text = "INSERT INTO crew(name) VALUES('ben'); nonsense"
     assert load(crew, text, *flags).results == [{"error": 'near "nonsense": syntax error'}]
     assert crew.column("SELECT name FROM crew") == ["kim", "odo"]
-    reply = load(crew, database(home), "timings", "pretty", *flags)
+    assert load(crew, "DELETE FROM crew", "raft_index").json["raft_index"] > 0
+    reply = load(crew, database(home), "timings", "pretty", "raft_index", *flags)
     assert reply.text.startswith('{\n    "results": [],\n    "time": ')
     assert list(reply.json) == ["results", "time"] and 0 < reply.json["time"] < 30
 
