@@ -116,7 +116,7 @@ Result<bool> ChangeQueue::recover_last() {
   const Result<std::uint64_t> size = file_->size();
   if (!size.ok()) return size.error();
   offset_ = 0;
-  std::optional<std::uint64_t> unfinished;  // where such an entry begins
+  std::uint64_t unfinished = 0;  // where such an entry begins; 0: there is none
   while (true) {
     const Result<Bytes> record = read_record(*file_, offset_, *size);
     if (!record.ok()) return record.error();
@@ -124,9 +124,9 @@ Result<bool> ChangeQueue::recover_last() {
       state_ = std::move(*state);
     } else if (const std::optional<Change> change = decode_change(*record); change && offset_ > 0) {
       if (change->continues) {
-        if (!unfinished) unfinished = offset_;
+        if (unfinished == 0) unfinished = offset_;
       } else {
-        unfinished.reset();
+        unfinished = 0;
         state_.last = change->index;
         state_.changes++;
       }
@@ -137,7 +137,7 @@ Result<bool> ChangeQueue::recover_last() {
   }
   if (offset_ == 0) return *size <= kNewFileBytesMax ? Result<bool>(false) : damaged(name);
   state_.seen = std::max(state_.seen, state_.last);
-  offset_ = unfinished.value_or(offset_);
+  if (unfinished > 0) offset_ = unfinished;
   if (offset_ < *size) {
     log("cdc-service", "truncating {} to {} bytes: a crash left the rest incomplete", name,
         offset_);
@@ -149,7 +149,7 @@ Result<bool> ChangeQueue::recover_last() {
                                    return file.write_again(offset, piece);
                                  }));
   // What was noted behind the unfinished entry is cut off, too.
-  if (unfinished) RETURN_IF_ERROR(append_state());
+  if (unfinished > 0) RETURN_IF_ERROR(append_state());
   return true;
 }
 
