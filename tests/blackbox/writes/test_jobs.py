@@ -135,14 +135,17 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
     end = time.time() + SECONDS
 
     def send(client):
-        while time.time() < end:
-            rows = '{"at": %d, "value": 1}\n' % time.time() * 1000
+        while (now := int(time.time())) < end:
+            rows = '{"at": %d, "value": 1}\n' % now * 1000
             assert client.send("POST", "/db/rows/readings", rows).status == 200
+            sent_at.append(now)
 
-    lags, pages = [], []
+    sent_at, lags, pages = [], [], []
     with ThreadPoolExecutor(2) as pool:
         senders = [pool.submit(send, node.new_client()) for _ in range(2)]
         time.sleep(2 * age)
+        pages_per_row = node.client.value("""SELECT 1.0 * (page_count - freelist_count) /
+            (SELECT count(*) FROM readings) FROM pragma_page_count, pragma_freelist_count""")
         while time.time() < end:
             lags.append(node.client.value("SELECT unixepoch() - min(at) FROM readings") - age)
             pages.append(node.client.value("PRAGMA page_count"))
@@ -151,11 +154,14 @@ def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
         for sender in senders:
             sender.result()
     print("rows:", node.client.value("SELECT max(seq) FROM readings"), "pages:", pages[::10], "lags:", lags)
-    # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those,
-    # and the file grows meanwhile. Without the job, it would grow by half in the second half.
-    assert pages[-1] < 1.25 * pages[len(pages) // 2]
-    assert max(lags) < max(5, age)
+    # Until the first rows expire, the job slows no sender down. So it needs longer than `age` for those.
+    allowed_lag = max(5, age)
+    assert max(lags) < allowed_lag
     assert max(lags[len(lags) // 2:]) < max(5, age / 4)
+    # The senders' rate varies with the machine's load, so the bound is what they sent in their best stretch.
+    most_rows = 1000 * max(sum(first <= at <= first + age + allowed_lag for at in sent_at)
+                           for first in set(sent_at))
+    assert pages[-1] < most_rows * pages_per_row
 
 
 def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs):
