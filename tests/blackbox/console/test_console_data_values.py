@@ -105,7 +105,8 @@ def test_filter_takes_the_last_day_other_zones_and_local_days(data):
 
 
 def test_date_follows_its_cell_the_newest_rows_or_a_neighbor_of_zeros(data, shared):
-    grid = data("""CREATE TABLE t(created_at INTEGER, expires_at INTEGER, seen_at INTEGER, deleted_at INTEGER);
+    grid = data("""
+        CREATE TABLE t(created_at INTEGER, expires_at INTEGER, seen_at INTEGER, deleted_at INTEGER);
         WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 30000) INSERT INTO t
         SELECT 1777636800, iif(i > 25000, 1777636800000, NULL), iif(i = 1, 1777636800000, 1777636800), 0
         FROM n""", "t")
