@@ -47,8 +47,8 @@ Status LogRecovery::run() {
   if (!segments_.empty() && !at_end) {
     return log_damaged("the log segment after " + segments_.back().path + " is missing");
   }
-  // Only the very first segment has no predecessor. In any other log, some segment has records.
-  if (!segments_.empty() && !run_ && segments_.front().sequence != 1) {
+  // Only the very first segment has no predecessor. In any other log, some segment has the state.
+  if (!segments_.empty() && !recovered_.hard_state && segments_.front().sequence != 1) {
     return log_damaged("the log segment before " + segments_.front().path + " is missing");
   }
   if (last_ > recovered_.last) return entry_missing(recovered_.last);
@@ -124,6 +124,7 @@ Status LogRecovery::replay_record(Segment& segment, const Record& record, std::u
     case RecordType::kSeal:
       return {};
     case RecordType::kState:
+      segment.has_state = true;
       recovered_.hard_state = decode_state(record);
       if (!recovered_.hard_state) return log_damaged("a state record is odd");
       return cut_behind(record.index);

@@ -108,6 +108,7 @@ struct Segment {
   std::shared_ptr<File> file;  // readers may share it
 
   std::uint64_t end = kSegmentHeaderBytes;  // offset of the next record
+  bool has_state = false;                   // it holds a kState record
   // Entry `first + i` is at offset offsets[i] * 8.
   Index first;
   std::vector<std::uint32_t> offsets;

@@ -190,6 +190,7 @@ void SegmentLog::put(RecordType type, Index index, Term term, BytesView payload)
     CHECK(segment.entries_end() == index);
     segment.offsets.push_back(static_cast<std::uint32_t>(segment.end / 8));
   }
+  if (type == RecordType::kState) segment.has_state = true;
   const std::size_t size = record_bytes(payload.size());
   segment.end += size;
 
@@ -297,8 +298,8 @@ Log::Reader SegmentLog::reader(Index low, Index high, std::size_t bytes_max) {
 void SegmentLog::release(Index index) {
   // Until its restart is durable, only the log's old records show that it is void.
   if (void_before_) return;
-  // After a crash, the last segment may have no record yet, and so does not hold the state.
-  if (batch_start_ == kSegmentHeaderBytes) return;
+  // After a crash, the last segment may end before its first state record.
+  if (!segments_.back().has_state) return;
   // The last segment is in use. An empty one before it held only replaced entries.
   while (segments_.size() > 1 && (!segments_.front().has_entries() ||
                                   segments_.front().entries_end().value() <= index.value() + 1)) {

@@ -115,6 +115,28 @@ TEST_F(SegmentLogTest, StateOutlivesTheSegmentItWasWrittenTo) {
   EXPECT_EQ(recovered.hard_state, (HardState{Term(7), RaftId(2), Index()}));
 }
 
+TEST_F(SegmentLogTest, KeepsTheStateIfTheNextSegmentIsTornBeforeIt) {
+  for (const std::size_t intact : {std::size_t{0}, record_bytes(0)}) {
+    SCOPED_TRACE(intact);
+    LogFixture torn;
+    torn.options.recycled_max = 0;  // so that a released segment is deleted at once
+    ASSERT_TRUE(torn.open().ok());
+    ASSERT_TRUE(torn.vote(7, 2).ok());
+    // Leaves no room for the next run, which therefore begins in the second segment.
+    ASSERT_TRUE(torn.append(1, 1, 7, 12'016).ok());
+    ASSERT_TRUE(torn.open().ok());
+    ASSERT_TRUE(torn.vote(8, 3).ok());
+    torn.close();
+    const std::string second = torn.names().at(1);
+    torn.set_content(second, torn.content(second).substr(0, kSegmentHeaderBytes + intact));
+
+    ASSERT_TRUE(torn.open().ok());
+    torn.take_snapshot(1);
+    ASSERT_TRUE(torn.open().ok());
+    EXPECT_EQ(torn.recovered.hard_state, (HardState{Term(7), RaftId(2), Index()}));
+  }
+}
+
 TEST_F(SegmentLogTest, TakesAFixedNumberOfFiles) {
   std::size_t files_max = 0;
   for (std::uint64_t i = 1; i <= 300; i++) {
