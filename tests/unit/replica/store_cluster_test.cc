@@ -190,6 +190,13 @@ class StoreClusterTest : public ::testing::Test {
   static void wait_for_applied(Store& store, Store& leader) {
     wait_until([&] { return store.report().applied >= leader.report().applied; });
   }
+  // A snapshot that falls into a load keeps its pieces until the next one, which takes more
+  // entries.
+  void write_until_nothing_is_set_aside() {
+    for (Peer& peer : peers_) {
+      while (!peer.files.list(peer.store->paths().set_aside())->empty()) create_table();
+    }
+  }
   // The leader among the connected members.
   Store& leader() {
     while (true) {
@@ -366,9 +373,7 @@ TEST_F(StoreClusterTest, ADatabaseThatALeaderCannotPassOnChangesNothing) {
   ASSERT_TRUE(write(next, "INSERT INTO t VALUES(1)").ok());
   wait_for_applied(*first.store, next);
   EXPECT_EQ(count(*first.store, execution::Level::kNone), "1");
-  for (Peer& peer : peers_) {
-    wait_until([&] { return peer.files.list(peer.store->paths().set_aside())->empty(); });
-  }
+  write_until_nothing_is_set_aside();
 }
 
 // For example, its disk was too full to log the cancellation.
@@ -385,9 +390,7 @@ TEST_F(StoreClusterTest, ALeaderThatCouldNotGiveALoadUpDoesSoLater) {
       std::make_unique<PromisedStatus>(std::move(promise))));
   EXPECT_TRUE(status.get().ok());
   wait_for_applied(*second.store, *first.store);
-  for (Peer& peer : peers_) {
-    wait_until([&] { return peer.files.list(peer.store->paths().set_aside())->empty(); });
-  }
+  write_until_nothing_is_set_aside();
   EXPECT_EQ(first.store->report().raft.term, term);
   EXPECT_EQ(load(first, 2000).text(), "");
   EXPECT_EQ(count(*first.store, execution::Level::kLinearizable), "2000");
