@@ -122,7 +122,7 @@ TEST_F(SegmentLogTest, KeepsTheStateIfTheNextSegmentIsTornBeforeIt) {
     torn.options.recycled_max = 0;  // so that a released segment is deleted at once
     ASSERT_TRUE(torn.open().ok());
     ASSERT_TRUE(torn.vote(7, 2).ok());
-    // Leaves no room for the next run, which therefore begins in the second segment.
+    // Leaves too little free space for the next run, which therefore begins in the second segment.
     ASSERT_TRUE(torn.append(1, 1, 7, 12'016).ok());
     ASSERT_TRUE(torn.open().ok());
     ASSERT_TRUE(torn.vote(8, 3).ok());
