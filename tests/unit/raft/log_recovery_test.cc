@@ -340,6 +340,28 @@ TEST_F(LogRecoveryTest, TheSegmentWithTheStateStaysUntilAnotherHasIt) {
   }
 }
 
+// The snapshot has the entries of the missing segment, but not the term and the vote.
+TEST_F(LogRecoveryTest, AMissingSegmentWithTheOnlyStateIsRefused) {
+  ASSERT_TRUE(vote(7, 2).ok());
+  // Fills the segment, so that the next run begins in the second one.
+  ASSERT_TRUE(append(1, 1, 7, 12'016).ok());
+  ASSERT_TRUE(open().ok());
+  ASSERT_TRUE(vote(8, 3).ok());
+  close();
+  const std::vector<std::string> all = names();
+  snapshot = {Index(1), Term(7), "", ""};
+  ASSERT_TRUE(files.remove(path(all.at(0))).ok());
+  const Bytes second = content(all.at(1));
+  for (const std::size_t intact : {std::size_t{0}, record_bytes(0)}) {
+    const Status status = open_with(all[1], zeros_from(second, kSegmentHeaderBytes + intact));
+    expect_refusal(status);
+    EXPECT_NE(status.text().find("before " + path(all[1]) + " is missing"), std::string::npos)
+        << status.text();
+  }
+  ASSERT_TRUE(open().ok());
+  EXPECT_EQ(recovered.hard_state, (HardState{Term(8), RaftId(3), Index()}));
+}
+
 // Recovery may read data that was not synced yet. It must not get lost later.
 TEST_F(LogRecoveryTest, RecoveredEntriesAreDurable) {
   for (const std::uint64_t seed : seeds(200)) {
