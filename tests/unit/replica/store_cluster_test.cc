@@ -383,13 +383,15 @@ TEST_F(StoreClusterTest, ALeaderThatCouldNotGiveALoadUpDoesSoLater) {
   Peer& second = make("n2");
   ASSERT_TRUE(add(*first.store, second).ok());
   const raft::Term term = first.store->report().raft.term;
+  const std::uint64_t applied = first.store->report().applied.value();
   std::promise<Status> promise;
   std::future<Status> status = promise.get_future();
   first.store->consensus().propose(std::make_unique<WriteProposal>(
       command::encode_command(command::Piece{7, 0, "the beginning"}, {}),
       std::make_unique<PromisedStatus>(std::move(promise))));
   EXPECT_TRUE(status.get().ok());
-  wait_for_applied(*second.store, *first.store);
+  // The piece and its cancellation, which no other write has to prompt.
+  wait_until([&] { return second.store->report().applied.value() >= applied + 2; });
   write_until_nothing_is_set_aside();
   EXPECT_EQ(first.store->report().raft.term, term);
   EXPECT_EQ(load(first, 2000).text(), "");
