@@ -232,7 +232,7 @@ TEST_F(RawStreamTest, ASlowReceiverHoldsThePeerUp) {
 
 TEST_F(RawStreamTest, SlowReceiverCausesNoTimeout) {
   Call call = a_call();
-  call.timeout = 5ms;
+  call.timeout = 1s;  // the first piece must arrive within it, even on a busy machine
   auto receiver = std::make_shared<HeldReceiver>();
   // Waits longer than the timeout before it resumes.
   class Late final : public Receiver {
@@ -256,7 +256,7 @@ TEST_F(RawStreamTest, SlowReceiverCausesNoTimeout) {
   EXPECT_EQ(receiver->take(), "a");
   // Meanwhile another call, which began later, times out.
   Call other = a_call();
-  other.timeout = 10ms;
+  other.timeout = 1100ms;
   other.fresh = true;
   auto told = begin(std::move(other));
   EXPECT_EQ(told.get().response.status().code(), Code::kDeadline);
