@@ -80,7 +80,7 @@ def test_names_and_values_are_escaped(page, shared):
     check_width(browser)
     for name in HOSTILE:
         browser.run(f"[...{ITEM}.querySelectorAll('button.danger')][0].click()", name)
-        assert name in browser.run("return document.getElementById('question').textContent")
+        eventually(lambda: name in browser.run("return document.getElementById('question').textContent"))
         browser.click("Drop")
         eventually(lambda: browser.run(f"return !{ITEM}", name))
     assert shared.client.column("SELECT name FROM sqlite_master") == ["innocent"]
