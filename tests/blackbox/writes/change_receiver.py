@@ -18,7 +18,10 @@ class Receiver(HttpService):
 
         class Handler(QuietHandler):
             def do_POST(self):
-                body = self.rfile.read(int(self.headers["Content-Length"]))
+                length = int(self.headers["Content-Length"])
+                body = self.rfile.read(length)
+                if len(body) < length:  # the node gave up, and will send it again
+                    return
                 status = receiver.statuses.pop(0) if receiver.statuses else 200
                 if receiver.bytes_max is not None and len(body) > receiver.bytes_max:
                     status = 413
