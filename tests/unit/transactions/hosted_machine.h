@@ -18,6 +18,10 @@ namespace rqlite::transactions {
 
 using Texts = std::vector<std::string>;
 
+// A server always sets one. Without it, SQLite behaves as it did before level 4, when some results
+// depended on a connection's earlier statements.
+inline constexpr std::uint64_t kMemoryBudget = 1'000'000'000;
+
 inline Bytes request_of(const Texts& texts, command::RequestFlags flags = {.unified = true}) {
   Bytes request;
   if (texts.empty()) return request;
@@ -59,6 +63,7 @@ inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<
    private:
     std::vector<command::RequestResult>& to_;
   };
+  const sqlite::Budget budget{.memory_bytes = command::has_budgets(level) ? kMemoryBudget : 0};
   std::vector<raft::Committed> batch;
   raft::Index index = machine.machine().now().index;
   for (const Bytes& request : requests) {
@@ -67,7 +72,8 @@ inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<
         .unix_milliseconds = 1000 * static_cast<std::int64_t>(index.value()),
         .seed = index.value(),
         .level = level,
-        .foreign_keys = foreign_keys};
+        .foreign_keys = foreign_keys,
+        .budget = budget};
     batch.push_back(
         {.index = index,
          .term = raft::Term(1),
@@ -94,6 +100,7 @@ class HostedMachine final : private Host::Dependencies, public Scheduler {
       : machine(files, options.machine), foreign_keys_(options.machine.foreign_keys) {
     EXPECT_EQ(machine.open().text(), "");
     options.branches.connection = {.foreign_keys = foreign_keys_, .base_vfs = machine.vfs_name()};
+    options.branches.values_bytes_max = kMemoryBudget;
     Host::Dependencies& dependencies = *this;
     host.emplace(raft::RaftId(1), dependencies, *this, options.limits, options.branches,
                  machine.clock());
