@@ -299,6 +299,28 @@ TEST(FullTextTest, WriteDuringTheUndoEndsAProofThatReliesOnNone) {
   EXPECT_EQ(db.rows("SELECT count(*) FROM t"), "0");
 }
 
+// The index holds all rows, so only the lost trigger shows that it is to leave out drafts.
+TEST(FullTextTest, RowWrittenWithoutTheTriggersRulesOutARebuild) {
+  const std::string setup =
+      "CREATE TABLE t (id INTEGER PRIMARY KEY, a, is_draft);"
+      "CREATE VIRTUAL TABLE f USING fts5(a, content=t);"
+      "CREATE TRIGGER u AFTER UPDATE ON t WHEN new.is_draft > old.is_draft BEGIN "
+      "INSERT INTO f (f, rowid, a) VALUES ('delete', old.id, old.a); END;"
+      "INSERT INTO t VALUES (1, 'secret', 0); INSERT INTO f (f) VALUES ('rebuild')";
+  const std::string hide = "UPDATE t SET is_draft = 1";
+  Timeline earlier(setup, {"DROP TRIGGER u"});
+  earlier.later(hide);
+  EXPECT_THAT(earlier.undo_and_list_conflicts(), HasSubstr("f index f: its triggers cannot"));
+  for (const char* write : {"DROP TRIGGER u", "DROP TRIGGER u; DROP TABLE f"}) {
+    Timeline meanwhile(setup, {write});
+    meanwhile.before_hold = [&] {
+      meanwhile.later(hide);
+      return Status();
+    };
+    EXPECT_THAT(meanwhile.undo().status().text(), HasSubstr("concerns a full-text index")) << write;
+  }
+}
+
 TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
   for (const std::string module : {"fts5", "fts4"}) {
     for (const std::string value :
@@ -333,7 +355,8 @@ TEST(FullTextTest, UndoOfAMigrationLeavesTheIndexRightOrIsAConflict) {
         "ALTER TABLE n RENAME TO posts"};
     const std::string& write = migrations[seed % migrations.size()];
     const Script later = seed % 3 == 0 ? Script() : random.statements(3);
-    SCOPED_TRACE(fmt::format("{}\n{}\n{}", random.setup, write, fmt::join(later, "; ")));
+    SCOPED_TRACE(
+        fmt::format("seed {}\n{}\n{}\n{}", seed, random.setup, write, fmt::join(later, "; ")));
     Timeline db(random.setup, {write}, true, /*may_fail=*/true);
     for (const std::string& each : later) db.later(each);
     const Result<Undo::Outcome> outcome = db.undo();

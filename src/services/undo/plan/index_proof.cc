@@ -153,7 +153,7 @@ bool IndexProofs::is_reversed(const Concerned& each, const Rules& rules) const {
   return plan_.incoming(name) == nullptr || std::ranges::none_of(each.sources, has_conflict);
 }
 
-bool IndexProofs::may_rebuild(const Concerned& each) const {
+bool IndexProofs::prove_rebuild(const Concerned& each) {
   if (!is_external(*each.table)) return false;
   // Such triggers leave nothing out, and add nothing. So any other term is outdated, as it is after
   // a REPLACE, which fires no trigger for the row that it deletes.
@@ -165,11 +165,14 @@ bool IndexProofs::may_rebuild(const Concerned& each) const {
   };
   const auto& [before, after, now] = plan_.states;
   if (before.has(*each.index) ? !holds(before) : !is_plain) return false;
-  // A later row may be the first that it leaves out, unless only the lost triggers explain that.
-  if (each.is_created) return is_plain || !has_later_write(each.sources);
-  return (is_plain && !each.with_restored_trigger.empty() &&
-          !has_later_write({each.index->owner})) ||
-         holds(now);
+  // A row that was written without its triggers may be the first that they would leave out.
+  const Names& unwatched = each.is_created ? each.sources : each.with_restored_trigger;
+  if (!is_plain && has_later_write(unwatched)) return false;
+  // So may one that it lacks now, unless only the lost triggers explain that.
+  const bool is_explained = is_plain && !unwatched.empty() && !has_later_write({each.index->owner});
+  if (!each.is_created && !is_explained && !holds(now)) return false;
+  if (!is_plain) unchanged_.insert(unwatched.begin(), unwatched.end());
+  return true;
 }
 
 bool IndexProofs::has_later_write(const Names& tables) const {
@@ -192,7 +195,7 @@ bool IndexProofs::decide(const Rules& rules) {
       continue;
     }
     plan_.followed_indexes.erase(index.owner);
-    if (may_rebuild(each)) {
+    if (prove_rebuild(each)) {
       plan_.rebuilt_indexes.push_back(index.name);
       continue;
     }

@@ -14,8 +14,7 @@ namespace rqlite::undo {
 //
 // 1. The undo reverses what the write did to it, by one of the ways of full_text.h.
 // 2. If the undo restores one of its triggers, or rows of the index itself, no later write has
-// named
-//    the indexed tables. Example: a migration loses the triggers, so the index lacks later rows.
+//    named the indexed tables. Example: a migration loses the triggers, so it lacks later rows.
 // 3. If the undo changes indexed rows without a trigger, no later write has named the index. It is
 //    then as it was before the write, and so are these rows.
 //
@@ -53,7 +52,7 @@ class IndexProofs {
   [[nodiscard]] std::vector<Concerned> concerned_indexes() const;
   [[nodiscard]] bool is_missed(const Change& change, const Concerned& each) const;
   [[nodiscard]] bool is_reversed(const Concerned& each, const Rules& rules) const;
-  [[nodiscard]] bool may_rebuild(const Concerned& each) const;
+  [[nodiscard]] bool prove_rebuild(const Concerned& each);
   [[nodiscard]] bool has_later_write(const Names& tables) const;
 
   Plan& plan_;
