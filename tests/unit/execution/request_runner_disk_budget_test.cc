@@ -608,7 +608,12 @@ TEST_P(DiskBudgetTest, WalAndJournalOfRandomRequestsFitIntoTheirCount) {
     const std::int64_t less = space_with(1 << 30) - kUncountedBytes;
     ASSERT_TRUE(machine_.results[0][0].ok()) << text_of_last();
     if (less <= 0) continue;
-    space_with(static_cast<std::uint64_t>(less));
+    const std::int64_t least = space_with(static_cast<std::uint64_t>(less)) - kUncountedBytes;
+    // With a smaller budget, the journal gets fewer evicted pages: see savepoint_journal.c.
+    if (machine_.results[0][0].ok() && least < less) {
+      if (least <= 0) continue;
+      space_with(static_cast<std::uint64_t>(least));
+    }
     EXPECT_THAT(text_of_last(), HasSubstr("the request exceeds its limit"));
   }
 }
