@@ -2,9 +2,11 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 
 #include "common/base/random.h"
+#include "common/base/text.h"
 #include "fakes/seeds.h"
 #include "undo/timeline.h"
 
@@ -155,34 +157,44 @@ TEST(UndoRandomTest, IsExactWithoutLaterWrites) {
   }
 }
 
-// The values by table, identity and column. The column "parent" has the identity of that row.
+// The values by table, identity and column. The column "parent" has the identity of that row, and
+// "parent tags" the tags of all rows with its key: without -fk, that key need not be unique.
 using Cells = std::map<std::string, std::string>;
 
 Cells cells_of(sqlite::Connection& connection, RandomCase& random) {
   Cells cells;
   for (const std::string table : {"a", "b"}) {
     std::string parent = "NULL";
+    std::string tags = "NULL";
     if (const auto found = random.parent.find(table); found != random.parent.end()) {
       const std::string& name = found->second;
       parent = "(SELECT " + std::string(random.has_rowid_key(name) ? "tag" : "id") + " FROM " +
                name + " p WHERE p.id = +t.ref)";
+      tags = "(SELECT group_concat(tag) FROM " + name + " p WHERE p.id = +t.ref)";
     }
     const std::string text = "SELECT quote(" + random.identity[table] +
                              "), quote(id), quote(tag), quote(u), quote(v), "
                              "quote(ref), iif(ref IS NULL, 'none', quote(" +
-                             parent + ")) FROM " + table + " t";
+                             parent + ")), coalesce(" + tags + ", '') FROM " + table + " t";
     std::string_view sql = text;
     sqlite::Error error;
     sqlite::Statement rows = connection.prepare(sql, false, error);
     while (rows.step(error) == sqlite::Statement::Step::kRow) {
       const std::string row = table + " " + std::string(rows.column(0).bytes) + " ";
       int column = 0;
-      for (const char* name : {"id", "tag", "u", "v", "ref", "parent"})
+      for (const char* name : {"id", "tag", "u", "v", "ref", "parent", "parent tags"})
         cells[row + name] = rows.column(++column).bytes;
     }
     CHECK(error.ok());
   }
   return cells;
+}
+
+bool share_a_tag(std::string_view one, std::string_view other) {
+  const auto others = split_trimmed(other, ',');
+  return std::ranges::any_of(split_trimmed(one, ','), [&](std::string_view tag) {
+    return std::ranges::count(others, tag) > 0;
+  });
 }
 
 TEST(UndoRandomTest, KeepsLaterValuesAndParents) {
@@ -209,12 +221,17 @@ TEST(UndoRandomTest, KeepsLaterValuesAndParents) {
       for (const auto& [cell, value] : *state) undone.try_emplace(cell);
     }
     for (const auto& [cell, value] : undone) {
+      if (cell.ends_with("parent tags")) continue;
       const std::string& old = before[cell];
       const std::string& present = now[cell];
       bool is_right = value == old || value == present;
       if (cell.ends_with("parent")) {
         // A row that had no parent has no right one.
         is_right |= old == "NULL" || present == "NULL";
+        // Nor has one whose parent got a twin by the write, and was deleted later.
+        const std::string tags = cell + " tags";
+        is_right |= old == present && after[tags].find(',') != std::string::npos &&
+                    !share_a_tag(before[tags], now[tags]);
       } else if (present != after[cell]) {
         is_right = value == present;
       } else if (outcome->skipped == 0) {

@@ -352,6 +352,20 @@ TEST(UndoTest, LaterChildWithTheIdOfAnOrphanKeepsItsParent) {
   EXPECT_EQ(db.undo_and_list_conflicts(), "customers id=3: rows of orders refer to it");
 }
 
+TEST(UndoTest, OnlyALaterChildKeepsTheTwinOfADeletedParent) {
+  for (const bool has_later_child : {false, true}) {
+    Timeline db(
+        "CREATE TABLE p (k, name); CREATE TABLE c (id INTEGER PRIMARY KEY, k REFERENCES p (k));"
+        "INSERT INTO p VALUES (1, 'first'); INSERT INTO c VALUES (1, 1)",
+        {"INSERT INTO p VALUES (1, 'twin')"}, false);
+    db.later("DELETE FROM p WHERE name = 'first'");
+    if (has_later_child) db.later("INSERT INTO c VALUES (2, 1)");
+    EXPECT_EQ(db.undo_and_list_conflicts(),
+              has_later_child ? "p rowid=2: rows of c refer to it" : "");
+    EXPECT_EQ(rows_of(db.now(), "SELECT count(*) FROM p"), has_later_child ? "1" : "0");
+  }
+}
+
 TEST(UndoTest, RevertsSwappedKeysOfRowsThatReferToEachOther) {
   Timeline db(
       "CREATE TABLE t (k INT PRIMARY KEY, parent REFERENCES t);"
