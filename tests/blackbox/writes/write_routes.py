@@ -185,10 +185,15 @@ class Trial:
         """Sends the write, and cancels it if it is of that kind. Returns its outcome."""
         if not self.write.is_cancelled:
             return self.send()
-        with self.running() as outcome:
+        with ThreadPoolExecutor(1) as pool, self.running() as outcome:
             name = self.get("/activity", self.receiver)["applying"]["request"]
-            reply = self.ask("POST", f"/activity?stop={name}", node=self.receiver)
-            assert reply.status == 200, reply.text
+            reply = pool.submit(self.ask, "POST", f"/activity?stop={name}", node=self.receiver)
+            # Nothing interrupts the extension that holds the write, so the response may have to wait
+            # for the end of this block. The entry after the write's own is its refusal.
+            index = int(name.split(".")[0])
+            eventually(lambda: reply.done() or self.get("/status")["store"]["raft"]["commit_index"] > index,
+                       WAIT)
+        assert reply.result().status == 200, reply.result().text
         return outcome.result()
 
 
