@@ -79,7 +79,9 @@ def test_new_release_lists_undoes_and_restores_the_writes_of_libsql_clients(stor
     config.write_text(json.dumps({"type": "file", "timestamp": True, "sub": place}))
     assert restored(config) == [[1], [2], [3]]
     assert "lacks writes" in tool("restore", config, home / "db").stderr
-    node = make_node("-node-id", "n1", "-history", "36500d", directory=home / "forked")
+    # The directory is so old that an automatic ANALYZE is due, which history would list, too.
+    node = make_node("-node-id", "n1", "-history", "36500d", "-auto-optimize-int", "0",
+                     directory=home / "forked")
     node.start()
     listed = writes(node)
     assert [each["statements"][0].split()[0] for each in listed] == ["DELETE", "DELETE", "INSERT", "CREATE"]
