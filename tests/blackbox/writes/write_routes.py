@@ -191,8 +191,7 @@ class Trial:
             # Nothing interrupts the extension that holds the write, so the response may have to wait
             # for the end of this block. The entry after the write's own is its refusal.
             index = int(name.split(".")[0])
-            eventually(lambda: reply.done() or self.get("/status")["store"]["raft"]["commit_index"] > index,
-                       WAIT)
+            eventually(lambda: reply.done() or self.get("/status?key=store.raft.commit_index") > index, WAIT)
         assert reply.result().status == 200, reply.result().text
         return outcome.result()
 
