@@ -228,7 +228,7 @@ TEST(UndoRandomTest, KeepsLaterValuesAndParents) {
       if (cell.ends_with("parent")) {
         // A row that had no parent has no right one.
         is_right |= old == "NULL" || present == "NULL";
-        // Nor has one whose parent got a twin by the write, and was deleted later.
+        // Nor has one that had several after the write, and has lost all its earlier ones.
         const std::string tags = cell + " tags";
         is_right |= old == present && after[tags].find(',') != std::string::npos &&
                     !share_a_tag(before[tags], now[tags]);
