@@ -169,7 +169,8 @@ void Undo::follow_later_writes() {
 
 Script Undo::find_late_conflicts() {
   constexpr std::size_t kLateConflictsMax = 100'000;
-  if (!relies_on_history_ && rules_->references().empty()) return {};
+  if (!relies_on_history_ && rules_->references().empty() && plan_->rebuilt_indexes.empty())
+    return {};
   if (relies_on_history_) read_later(nullptr);  // so that little is left while other writes wait
   if (attempt_.ok()) attempt_.note(live_.hold_writes());
   if (relies_on_history_) read_later(nullptr);

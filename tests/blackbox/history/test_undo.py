@@ -89,6 +89,17 @@ def test_migration_is_undone_redone_and_undone_by_script(shop):
         assert dump(shop) == before
 
 
+def test_full_text_index_without_triggers_is_rebuilt(shop):
+    rebuild = "INSERT INTO names (names) VALUES ('rebuild')"
+    write(shop, "CREATE VIRTUAL TABLE names USING fts5(name, content=customers)", rebuild)
+    bad = write(shop, "UPDATE customers SET name = 'wrong'", rebuild)
+    write(shop, "INSERT INTO customers VALUES (3, 'eve')", rebuild)
+    assert "names is rebuilt" in undo(shop, bad, "GET")["warnings"][0]
+    undo(shop, bad)
+    assert shop.column("SELECT name FROM names('ann OR eve OR wrong')") == ["ann", "eve"]
+    assert shop.value("SELECT count(*) FROM names('wrong')") == 0
+
+
 def test_one_request_of_a_batch(start_node):
     client = recording(start_node("-write-queue-batch-size", "3", "-write-queue-timeout", "1m"))
     write(client, 'CREATE TABLE "a,b" (id INTEGER PRIMARY KEY)')

@@ -321,6 +321,44 @@ TEST(FullTextTest, RowWrittenWithoutTheTriggersRulesOutARebuild) {
   }
 }
 
+TEST(FullTextTest, WriteDuringTheUndoRulesOutARebuildOnlyIfTheIndexLacksItsText) {
+  for (const bool has_trigger : {false, true}) {
+    const std::string trigger =
+        "CREATE TRIGGER i AFTER INSERT ON t WHEN new.author BEGIN "
+        "INSERT INTO f (rowid, a) VALUES (new.rowid, new.a); END";
+    const std::string post = std::string("INSERT INTO t VALUES ('post', 1);") +
+                             (has_trigger ? "" : "INSERT INTO f (rowid, a) VALUES (2, 'post')");
+    for (const bool is_draft : {false, true}) {
+      SCOPED_TRACE(fmt::format("trigger: {}, draft: {}", has_trigger, is_draft));
+      Timeline db(posts() + (has_trigger ? trigger : ""),
+                  {"UPDATE t SET a = 'wrong'; INSERT INTO f (f) VALUES ('rebuild')"});
+      db.before_hold = [&] {
+        db.later(is_draft ? kDraft : post);
+        return Status();
+      };
+      EXPECT_EQ(db.undo().status().text(),
+                is_draft ? "a write during the undo concerns a full-text index: try again" : "");
+      EXPECT_EQ(db.rows("SELECT a FROM t"), is_draft ? "wrong draft" : "word post");
+      EXPECT_EQ(db.rows("SELECT a FROM f('word OR draft OR post')"), is_draft ? "" : "word post");
+    }
+  }
+}
+
+// The lost trigger explains the rows that the index lacks only until a write names the index.
+TEST(FullTextTest, RowRemovedFromTheIndexDuringTheUndoRulesOutARebuild) {
+  Timeline db(posts() +
+                  "CREATE TRIGGER i AFTER INSERT ON t BEGIN "
+                  "INSERT INTO f (rowid, a) VALUES (new.rowid, new.a); END",
+              {"DROP TRIGGER i"});
+  db.later("INSERT INTO t VALUES ('post', 1)");
+  db.before_hold = [&db] {
+    db.later("INSERT INTO f (f, rowid, a) VALUES ('delete', 1, 'word')");
+    return Status();
+  };
+  EXPECT_THAT(db.undo().status().text(), HasSubstr("concerns a full-text index"));
+  EXPECT_EQ(db.rows("SELECT a FROM f('word')"), "");
+}
+
 TEST(FullTextTest, OutdatedTermAllowsARebuildUnlessTriggersAddText) {
   for (const std::string module : {"fts5", "fts4"}) {
     for (const std::string value :

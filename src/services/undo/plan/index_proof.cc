@@ -82,6 +82,9 @@ std::vector<IndexProofs::Concerned> IndexProofs::concerned_indexes() const {
         each.sources.insert(trigger->owner);
         if (!after.has(*trigger)) each.with_restored_trigger.insert(trigger->owner);
       }
+      each.is_plain = std::ranges::all_of(each.triggers, [&index](const Object* trigger) {
+        return TriggerText(*trigger).only_copies_to(index.owner);
+      });
       for (const Object& table : state->objects()) {
         if (is_external(*each.table) && table.is_table() &&
             reads(*state, sql::quoted_name(each.table->content), table.owner)) {
@@ -153,26 +156,24 @@ bool IndexProofs::is_reversed(const Concerned& each, const Rules& rules) const {
   return plan_.incoming(name) == nullptr || std::ranges::none_of(each.sources, has_conflict);
 }
 
-bool IndexProofs::prove_rebuild(const Concerned& each) {
-  if (!is_external(*each.table)) return false;
-  // Such triggers leave nothing out, and add nothing. So any other term is outdated, as it is after
-  // a REPLACE, which fires no trigger for the row that it deletes.
-  const bool is_plain = std::ranges::all_of(each.triggers, [&each](const Object* trigger) {
-    return TriggerText(*trigger).only_copies_to(each.index->owner);
-  });
-  const auto holds = [&](State& state) {
-    return holds_its_content(state, *each.index, plan_.prefix, is_plain);
-  };
-  const auto& [before, after, now] = plan_.states;
-  if (before.has(*each.index) ? !holds(before) : !is_plain) return false;
+bool IndexProofs::was_whole(const Concerned& each) const {
+  if (!plan_.states.before.has(*each.index)) return each.is_plain;
+  return holds_its_content(plan_.states.before, *each.index, plan_.prefix, each.is_plain);
+}
+
+bool IndexProofs::is_whole(const Concerned& each) const {
   // A row that was written without its triggers may be the first that they would leave out.
   const Names& unwatched = each.is_created ? each.sources : each.with_restored_trigger;
-  if (!is_plain && has_later_write(unwatched)) return false;
+  if (!each.is_plain && has_later_write(unwatched)) return false;
   // So may one that it lacks now, unless only the lost triggers explain that.
-  const bool is_explained = is_plain && !unwatched.empty() && !has_later_write({each.index->owner});
-  if (!each.is_created && !is_explained && !holds(now)) return false;
-  if (!is_plain) unchanged_.insert(unwatched.begin(), unwatched.end());
-  return true;
+  if (each.is_plain && !unwatched.empty() && !has_later_write({each.index->owner})) return true;
+  return each.is_created ||
+         holds_its_content(plan_.states.now, *each.index, plan_.prefix, each.is_plain);
+}
+
+bool IndexProofs::still_hold() const {
+  return !has_later_write(unchanged_) &&
+         std::ranges::all_of(rebuilt_, [this](const Concerned& each) { return is_whole(each); });
 }
 
 bool IndexProofs::has_later_write(const Names& tables) const {
@@ -195,7 +196,8 @@ bool IndexProofs::decide(const Rules& rules) {
       continue;
     }
     plan_.followed_indexes.erase(index.owner);
-    if (prove_rebuild(each)) {
+    if (is_external(*each.table) && was_whole(each) && is_whole(each)) {
+      rebuilt_.push_back(each);
       plan_.rebuilt_indexes.push_back(index.name);
       continue;
     }

@@ -34,8 +34,8 @@ class IndexProofs {
   // Sets Plan::rebuilt_indexes, and adds the conflicts. Call it once all other conflicts are known.
   // Returns whether it has dropped one of the plan's changes.
   bool decide(const Rules& rules);
-  // False if a write since decide() has named a table that a proof took for unchanged.
-  [[nodiscard]] bool still_hold() const { return !has_later_write(unchanged_); }
+  // False if a write since decide() has ended a proof. Call it while other writes wait.
+  [[nodiscard]] bool still_hold() const;
 
  private:
   // An index that exists after the undo, and that the undo concerns.
@@ -43,6 +43,8 @@ class IndexProofs {
     const Object* index;
     const Table* table;
     bool is_created = false;
+    // Its triggers only copy columns. So a term that no row has is outdated, as after a REPLACE.
+    bool is_plain = false;
     std::vector<const Object*> triggers = {};  // after the undo
     Names sources = {};                        // their tables, and its external content
     Names with_restored_trigger = {};          // of these
@@ -52,13 +54,16 @@ class IndexProofs {
   [[nodiscard]] std::vector<Concerned> concerned_indexes() const;
   [[nodiscard]] bool is_missed(const Change& change, const Concerned& each) const;
   [[nodiscard]] bool is_reversed(const Concerned& each, const Rules& rules) const;
-  [[nodiscard]] bool prove_rebuild(const Concerned& each);
+  // Whether the index leaves out none of its external content: before the write, and now.
+  [[nodiscard]] bool was_whole(const Concerned& each) const;
+  [[nodiscard]] bool is_whole(const Concerned& each) const;
   [[nodiscard]] bool has_later_write(const Names& tables) const;
 
   Plan& plan_;
   Names later_;
   bool has_gap_ = false;
   Names unchanged_;
+  std::vector<Concerned> rebuilt_;
 };
 
 }  // namespace rqlite::undo
