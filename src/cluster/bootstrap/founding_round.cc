@@ -1,7 +1,6 @@
 #include "cluster/bootstrap/founding_round.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>
