@@ -106,6 +106,24 @@ TEST_F(ApplierTest, EntriesWaitForDiskSpaceInOrder) {
   EXPECT_EQ(member_.machine().now().index, raft::Index(4));
 }
 
+TEST_F(ApplierTest, ClientThatHearsOfAFullDiskMayWriteAgainAtOnce) {
+  // Each write begins with this question.
+  on_told_ = [this] { EXPECT_EQ(applier_->stalled().code(), Code::kDiskFull); };
+  fill_disk();
+  for (const std::uint64_t index : {3, 4}) {
+    apply(index, kInsertApplied);
+    clock_.advance(1s);
+    (void)applier_->work();
+  }
+  EXPECT_EQ(told_, (std::vector{Code::kUnknown, Code::kUnknown}));
+  make_room();
+  clock_.advance(1s);
+  (void)applier_->work();
+  (void)applier_->work();
+  EXPECT_EQ(told_.size(), 2U);
+  EXPECT_EQ(member_.machine().now().index, raft::Index(4));
+}
+
 TEST_F(ApplierTest, SnapshotReplacesEntriesThatWaitForDiskSpace) {
   const snapshot::ReceivedSnapshot received = snapshot_at(6);
   fill_disk();

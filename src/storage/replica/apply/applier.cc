@@ -53,11 +53,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
       if (const std::optional<raft::Index> open = std::exchange(open_entry_, std::nullopt)) {
         is_open_entry_lost_ = !command::keeps(entries.front().payload(), open->value());
       }
-      if (waiting_.empty()) {
-        waiting_ = std::move(entries);
-      } else {
-        std::move(entries.begin(), entries.end(), std::back_inserter(waiting_));
-      }
+      std::ranges::move(entries, std::back_inserter(waiting_));
       return true;
     }
   }
@@ -251,19 +247,24 @@ Status Applier::apply_waiting() {
 }
 
 void Applier::stall(const Status& why) {
+  std::vector<std::unique_ptr<raft::Proposal>> proposals;
   {
-    // First: a client that is told may try another write at once.
+    // A client that is told may try another write at once, which asks stalled(). So tell it later.
     MutexLock lock(mutex_);
     if (stalled_.ok()) log("store", "paused applying log entries: {}", why.text());
     stalled_ = why;
     unfinished_ = why;
     retry_at_ = clock_.now() + kPause;
+    for (raft::Committed& entry : waiting_) {
+      if (!entry.proposal) continue;
+      entry.data = Bytes(entry.payload());
+      proposals.push_back(std::move(entry.proposal));
+    }
   }
   // The stall may last, so tell the waiting clients now that the outcome is unknown.
   machine_.tell_not_applied_yet(why.text());
   run_jobs(refusal());
-  MutexLock lock(mutex_);
-  tell_not_applied_yet(waiting_, why.text());
+  for (const auto& each : proposals) each->not_applied_yet(why.text());
 }
 
 std::optional<snapshot::ReceivedSnapshot> Applier::expect(
