@@ -127,28 +127,33 @@ def test_others_see_no_write_before_it_is_durable(make_member, cached_disk, hang
         assert other.execute([[INSERT, -1]]).json["error"] == "timed out enqueuing operation"
 
 
-def test_rounds_go_on_while_its_write_takes_long(make_member):
-    node = make_member()
+def test_rounds_go_on_while_its_write_takes_long(make_member, pause_library, home):
+    node = make_member("-extensions-path", str(pause_library))
     node.start()
     node.client.must(TABLE)
     write_alone(node, itertools.count())
     other = node.new_client(timeout=10)
+    hold = home / "hold"
+    hold.touch()
+    # It takes few steps, so it is not deferred, which would take it off that thread.
+    slow = ["INSERT INTO t(v) VALUES(wait_while_exists(?))", str(hold)]
 
-    def commit_index():
-        return int(other.send("GET", "/status").json["store"]["raft"]["commit_index"])
+    def applying():
+        write = other.send("GET", "/activity").json.get("applying", {})
+        return write if write.get("sql") == slow[0] else None
 
-    before = commit_index()
-    # Quadratic work without a query: each of 2 million places is compared with a long needle.
-    slow = "INSERT INTO t(v) VALUES(instr(hex(zeroblob(2000000)), hex(zeroblob(1000000)) || 'x'))"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         try:
             lone = pool.submit(node.client.must, slow)
-            eventually(lambda: commit_index() == before + 1)
-            pool.submit(node.new_client().must, [INSERT, -1])
-            eventually(lambda: commit_index() == before + 2)
-            assert not lone.done()
+            index = int(eventually(applying)["request"].split(".")[0])
+            behind = pool.submit(node.new_client().must, [INSERT, -1])
+            eventually(lambda: int(other.status("store.raft.commit_index")) > index)
+            assert not lone.done() and not applying().get("long")
         finally:
-            node.kill()
+            hold.unlink()
+        lone.result()
+        behind.result()
+    assert other.column("SELECT v FROM t ORDER BY id")[-2:] == [None, -1]
 
 
 def test_members_join_and_the_leader_changes_meanwhile(make_member):
