@@ -220,7 +220,9 @@ def page(browser, shared):
     browser.errors()  # of what was shown before
     browser.resize(1280, 900)
     yield load
-    assert browser.errors() == []
+    # The browser may ask late for the icon of /licenses, which has none. The console names its own.
+    no_icon = f"http://{shared.address}/favicon.ico "
+    assert [each for each in browser.errors() if not each.startswith(no_icon)] == []
     assert not browser.run("return window.hacked")
 
 
