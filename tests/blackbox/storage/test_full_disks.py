@@ -89,8 +89,13 @@ def test_leader_with_full_disk_transfers_leadership(make_member, small_disk, lea
     finally:
         for each in clients:
             each.stop()
+    assert full.client.status("store.disk_full")
     ballast.drop()
-    full.await_log("there is disk space for new rows again")
+    eventually(lambda: not full.client.status("store.disk_full"))
+    # A disk that fills at once can pause the applier before it has measured the free space.
+    has_measured = "are kept for that" in full.log()
+    assert has_measured or leave == 0
+    full.await_log("there is disk space for new rows again" if has_measured else "resumed applying")
     nodes.wait_until_equal()
     for node in nodes:
         ledger.check(node.client)
