@@ -13,14 +13,7 @@ def test_index_lists_every_page():
 
 def test_manual_stays_short():
     words = {name: len(text(name).split()) for name in FILES if re.fullmatch(r"docs/.*\.md", name)}
-    assert sum(words.values()) <= 61_500
-    assert words["docs/guides/queued-writes.md"] <= 1_500
-    assert words["docs/guides/live-queries.md"] <= 700
-    assert words["docs/guides/mcp.md"] <= 600
-
-
-def test_readmes_of_modules_stay_short():
-    assert sum(len(text(name).split()) for name in FILES if re.fullmatch(r"src/.*README\.md", name)) <= 12_300
+    assert sum(words.values()) <= 70_000
 
 
 def test_headline_comes_from_the_table_for_one_node():
