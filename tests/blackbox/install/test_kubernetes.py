@@ -1,7 +1,8 @@
-"""The container's entrypoint, with the command lines that rqlite's Helm chart generates."""
+"""The container's entrypoint, with the command lines of docs/operations/kubernetes.md and of rqlite's Helm chart."""
 
 import json
 import os
+import re
 import shutil
 
 import pytest
@@ -12,6 +13,7 @@ from node import ROOT, RQLITED, eventually, free_ports, launch
 
 ENTRYPOINT = ROOT / "packaging/image/docker-entrypoint.sh"
 SERVICE = "db-headless.test"
+PAGE = (ROOT / "docs/operations/kubernetes.md").read_text()
 
 
 class Pod(Member):
@@ -128,3 +130,19 @@ def test_helm_release_scales_up_and_recovers_from_lost_majority(chart):
     launch(chart.pods)
     chart.wait_until_ready()
     assert [chart.rows(pod) for pod in chart.pods] == [3] * 5
+
+
+def test_manifest_of_the_manual_bootstraps_grows_and_replaces_a_lost_volume(chart, monkeypatch):
+    arguments = [each.replace("db-headless.default.svc.cluster.local", SERVICE)
+                 for each in re.findall(r"^ +- (-.*)", PAGE, re.M)]
+    monkeypatch.setattr(Pod, "arguments", lambda pod: arguments)
+    chart.scale(int(re.search(r"replicas: (\d+)", PAGE)[1]))
+    chart.must(chart.pods[0], TABLE, [INSERT, 1])
+    chart.scale(4)
+    lost = chart.pods[1]
+    lost.kill()
+    shutil.rmtree(lost.data)
+    lost.launch()
+    chart.wait_until_ready()
+    assert [chart.rows(pod) for pod in chart.pods] == [1] * 4
+    assert chart.members() == ["db-0", "db-1", "db-2", "db-3"]
