@@ -1,24 +1,11 @@
 """A process's time of day, moved as one likes."""
 
-import functools
 import struct
-import subprocess
 from pathlib import Path
 
-from programs import PLACE
+from shared_library import compile_library
 
 SOURCE = Path(__file__).resolve().with_name("clock_shift.c")
-
-
-@functools.cache
-def library():
-    """The path of clock_shift.c as a library."""
-    PLACE.mkdir(parents=True, exist_ok=True)
-    path = PLACE / "clock_shift.so"
-    if not path.exists() or path.stat().st_mtime < SOURCE.stat().st_mtime:
-        subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", "-O2", "-shared", "-fPIC",
-                        "-o", str(path), str(SOURCE)], check=True)
-    return path
 
 
 class Clock:
@@ -26,6 +13,7 @@ class Clock:
 
     def __init__(self, path):
         self._path = path
+        self._library = compile_library(SOURCE, path.with_suffix(".so"))
         self._seconds = 0.0
         # One that a process has mapped must not be replaced, only changed.
         self._file = open(path, "w+b", buffering=0)
@@ -33,7 +21,7 @@ class Clock:
 
     def prefix(self):
         """A command that runs another one, as the same process, with this clock."""
-        return ["env", f"LD_PRELOAD={library()}", f"CLOCK_SHIFT_FILE={self._path}"]
+        return ["env", f"LD_PRELOAD={self._library}", f"CLOCK_SHIFT_FILE={self._path}"]
 
     @property
     def seconds(self):
