@@ -11,7 +11,7 @@ permissions:
   contents: read
 
 env:
-  EARLIER_RELEASE: 9716bf97c2a6e4cdc70038d32b49b6e0d5fe38fa  # 0.6.0
+  EARLIER_RELEASE: 0ab4d8baaa641dc94991ee30083da746da0d3609  # 0.7.0
 
 jobs:
   test:
