@@ -23,7 +23,7 @@ from node import RQLITED, eventually
 from storages import Backups, directory
 from writers import Ledger
 
-LEVEL, NEXT_LEVEL = 7, 8
+LEVEL, NEXT_LEVEL = 8, 9
 OTHER_YEAR = b"2099"
 TIMEOUTS = ("-raft-heartbeat-timeout", "1s", "-raft-election-timeout", "1s",
             "-raft-leader-lease-timeout", "1s")
@@ -189,7 +189,7 @@ def test_members_are_killed_around_the_raise(cluster, package, number):
     with Senders(cluster, "/db/execute", "/db/execute?queue&wait") as senders:
         for node in cluster:
             upgrade(node, package)
-        eventually(lambda: any("has level 7" in node.log() for node in cluster), every=0.002)
+        eventually(lambda: any(f"has level {LEVEL}" in node.log() for node in cluster), every=0.002)
         for node in chance.sample(cluster, chance.randint(1, 3)):
             time.sleep(chance.choice([0, 0.01, 0.1, 0.5]))
             node.kill()
@@ -279,7 +279,7 @@ def test_without_the_earlier_program_only_new_data_opens(cluster, package, home)
     files = {path: path.read_bytes() for path in node.data.rglob("*")
              if path.is_file() and "lock" not in path.name}
     code, log = node.fail_to_start()
-    assert code == 1 and f"Levels below {NEXT_LEVEL} need release 0.7.0" in log
+    assert code == 1 and f"Levels below {NEXT_LEVEL} need release 0.8.0" in log
     assert all(path.read_bytes() == content for path, content in files.items())
     shutil.rmtree(node.data)
     node.start()

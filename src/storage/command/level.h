@@ -123,6 +123,15 @@ constexpr bool has_current_user(std::uint32_t level) { return level >= kSeventhL
 // meanwhile.
 constexpr bool can_demote(std::uint32_t level) { return level >= kSeventhLevel; }
 
+// Level 8.
+inline constexpr std::uint32_t kEighthLevel = 8;
+
+// A request carries the time limit of its user (UserView::time_limit).
+constexpr bool requests_carry_time_limits(std::uint32_t level) { return level >= kEighthLevel; }
+// A limited user's conditions with date functions use the indexes behind a view
+// (sqlite/amalgamation/rights.c).
+constexpr bool trusts_date_functions(std::uint32_t level) { return level >= kEighthLevel; }
+
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).
 extern const std::uint32_t kLevelMax;

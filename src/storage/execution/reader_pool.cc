@@ -243,6 +243,7 @@ Status ReaderPool::connect(Seat& seat) {
   const auto follow_cluster = [this](sqlite::Connection& connection) {
     sqlite::Authorizer::Rules& rules = connection.authorizer().rules();
     rules.has_fifth_level_rights = command::allows_harmless_statements(level_);
+    rules.trusts_date_functions = command::trusts_date_functions(level_);
     rules.shared_foreign_keys = foreign_keys_;
     connection.set_foreign_keys(rules.shared_foreign_keys);
     connection.allow_alter_column(command::has_alter_column(level_));

@@ -120,6 +120,7 @@ void Writer::apply_settings() {
   rules.hides_layout = command::hides_file_layout(settings_.level);
   rules.judges_by_name = !command::judges_tables_by_kind(settings_.level);
   rules.has_fifth_level_rights = command::allows_harmless_statements(settings_.level);
+  rules.trusts_date_functions = command::trusts_date_functions(settings_.level);
   rules.shared_foreign_keys = shared;
   connection_->hide_history(command::hides_connection_history(settings_.level));
   connection_->hide_known_views(command::hides_known_views(settings_.level));

@@ -5,7 +5,7 @@ import pytest
 from members import INSERT, TABLE
 from node import eventually, launch, run
 
-HELD = ("-cluster-level-max", "6")
+HELD = ("-cluster-level-max", "7")
 
 
 def level(node):
@@ -15,17 +15,17 @@ def level(node):
 def test_level_rises_only_without_the_flag_and_never_falls(start_node):
     node = start_node(*HELD)
     node.client.must(TABLE, [INSERT, 1])
-    assert (level(node), node.client.status("store.level_held")) == (6, 6)
+    assert (level(node), node.client.status("store.level_held")) == (7, 7)
     node.flags = ()
     node.restart()
-    eventually(lambda: level(node) == 7)
+    eventually(lambda: level(node) == 8)
     node.client.must([INSERT, 2])
     # After the kill, only the log has the new level.
     for end in node.kill, node.stop:
         end()
         node.flags = HELD
         code, log = node.fail_to_start()
-        assert code == 1 and "needs cluster level 7" in log and "without -cluster-level-max" in log
+        assert code == 1 and "needs cluster level 8" in log and "without -cluster-level-max" in log
         node.flags = ()
         node.start()
         assert node.client.value("SELECT count(*) FROM t") == 2
@@ -41,7 +41,7 @@ def test_one_node_holds_the_level_of_a_new_cluster(make_member, holder):
     for node in nodes:
         eventually(node.is_ready)
     nodes[1].client.must(TABLE)
-    assert [level(node) for node in nodes] == [6] * 3
+    assert [level(node) for node in nodes] == [7] * 3
 
 
 def test_node_with_the_flag_cannot_join_a_higher_level(make_member):

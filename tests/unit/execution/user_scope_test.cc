@@ -214,6 +214,36 @@ TEST_P(LimitedUserTest, OrdinaryQueriesOnViewsUseIndexesFromLevelFive) {
   }
 }
 
+TEST_P(LimitedUserTest, ConditionsWithDatesUseIndexesFromLevelEight) {
+  administer({"CREATE VIEW rows AS SELECT id, v FROM secrets WHERE v <> 'hidden'"});
+  grant({{"rows", {kRead}}});
+  for (const char* time :
+       {"unixepoch() - 3600", "unixepoch('now', '-1 hour') * 1000", "julianday() - 1",
+        "CAST(strftime('%s', 'now') AS INTEGER)", "datetime('now')", "CURRENT_TIMESTAMP"}) {
+    // With the first ending SQLite merges the view. With the second, it passes a condition in.
+    for (const char* ending : {"", " AND v LIKE 'p%'"}) {
+      const auto sql =
+          fmt::format("EXPLAIN QUERY PLAN SELECT * FROM rows WHERE id > {}{}", time, ending);
+      level_ = command::kSeventhLevel;
+      EXPECT_THAT(rows_of(sql.c_str()), HasSubstr("SCAN secrets")) << sql;
+      level_ = command::kEighthLevel;
+      EXPECT_THAT(rows_of(sql.c_str()), HasSubstr("SEARCH secrets")) << sql;
+    }
+  }
+}
+
+TEST_P(LimitedUserTest, AConstantThatFailsDoesNotShowThatAHiddenRowExists) {
+  administer({"CREATE INDEX by_value ON secrets(v)", "ALTER TABLE secrets ADD is_shown",
+              "CREATE VIEW shown AS SELECT id, v FROM secrets WHERE is_shown"});
+  grant({{"shown", {kRead}}});
+  for (const char* failing : {"json('')", "unixepoch(json(''))", "1 + abs(-9223372036854775808)"}) {
+    const auto sql =
+        fmt::format("SELECT * FROM shown WHERE v > 'a' AND (v <> 'hidden' OR {})", failing);
+    EXPECT_FALSE(apply({.sql = {sql}, .unified = true}).ok()) << sql;
+    EXPECT_EQ(error_of(sql.c_str()), "") << sql;
+  }
+}
+
 TEST_P(LimitedUserTest, AViewIsNoBarrierForAUserWhoReadsAllTables) {
   administer({"CREATE VIEW shown AS SELECT * FROM secrets WHERE lower(v) <> 'hidden'"});
   grant({{"*", {kRead}}});

@@ -110,7 +110,7 @@ struct RqliteName {
 };
 // `name` must outlive the connection's statements.
 int rqlite_add_current_user(struct sqlite3* database, struct RqliteName* name);
-void rqlite_ask_for_rights(struct sqlite3* db, int asks, int merges_views, int reads_all_tables);
+void rqlite_ask_for_rights(struct sqlite3* db, int rights);
 int rqlite_authorizes_own_text(struct sqlite3* db);
 int rqlite_authorizes_key_action(struct sqlite3* db);
 int rqlite_knows_table(struct sqlite3* db, const char* name, const char* schema);

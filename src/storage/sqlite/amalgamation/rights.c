@@ -26,14 +26,14 @@ static int policy_for_trigger(const struct Parse *, int on_conflict);
 static int is_barrier(const struct Parse *, const struct SrcItem *);
 static int may_merge(const struct sqlite3 *, struct Select *query, const struct SrcItem *view);
 static int takes_conditions(const struct sqlite3 *, const struct SrcItem *view);
-static int is_leakproof(struct Expr *, const struct SrcItem *view);
+static int is_leakproof(struct Parse *, struct Expr *, const struct SrcItem *view);
 static void report_virtual_row(struct sqlite3 *, const struct VTable *, int argument_count,
                                struct sqlite3_value *old_rowid);
 
 #else
 
-// The values of sqlite3.bAsksForRights, besides 0. Below cluster level 5, writes have only the first.
-enum { kAsksAndKeepsViews = 1, kAsksAndMergesViews, kAsksAndHidesNoTable };
+// sqlite3.bAsksForRights is 0, or kRqliteAsks with other bits of RqliteRights.
+static int has_rule(const sqlite3 *db, enum RqliteRights rule) { return (db->bAsksForRights & (int)rule) != 0; }
 
 // The statements of a virtual table stay prepared from one user to the next. If they needed rights, a
 // member that has just started would refuse what the others run.
@@ -149,11 +149,42 @@ int rqlite_add_current_user(sqlite3 *db, struct RqliteName *name) {
   return sqlite3_create_function(db, "current_user", 0, flags, name, current_user, 0, 0);
 }
 
-// That is the only function known not to fail. An extension's may have the same name.
+// That function never fails. An extension's may have the same name.
 static int calls_current_user(const Walker *walker, const Expr *expression) {
   if (expression->op != TK_FUNCTION || expression->x.pList != 0) return 0;
   const FuncDef *function = sqlite3FindFunction(walker->pParse->db, expression->u.zToken, 0, SQLITE_UTF8, 0);
   return function != 0 && function->xSFunc == current_user;
+}
+
+// An overflow gives a real number, and a division by zero NULL.
+static int is_arithmetic(int operator) {
+  return operator == TK_PLUS || operator == TK_MINUS || operator == TK_STAR || operator == TK_SLASH ||
+         operator == TK_REM;
+}
+
+// SQLite's date functions return NULL for what they cannot read. Only a long format makes strftime() fail.
+static int calls_date_function(sqlite3 *db, const Expr *call) {
+  enum { kFormatBytesMax = 100 };
+  const int count = call->x.pList == 0 ? 0 : call->x.pList->nExpr;
+  const FuncDef *function = sqlite3FindFunction(db, call->u.zToken, count, SQLITE_UTF8, 0);
+  if (function == 0) return 0;
+  void (*const code)(sqlite3_context *, int, sqlite3_value **) = function->xSFunc;
+  if (code == strftimeFunc && count > 0) {
+    const Expr *format = call->x.pList->a[0].pExpr;
+    return format->op == TK_STRING && sqlite3Strlen30(format->u.zToken) <= kFormatBytesMax;
+  }
+  return code == unixepochFunc || code == juliandayFunc || code == dateFunc || code == timeFunc ||
+         code == datetimeFunc || code == cdateFunc || code == ctimeFunc || code == ctimestampFunc;
+}
+
+// Whether this node of an expression is a step in computing a time, such as `unixepoch() - 3600`. Other constant
+// expressions may fail, and SQLite computes them only when a row gets there: `secret <> 7 OR json('')` would
+// show whether a hidden row has that value.
+static int computes_time(const Walker *walker, const Expr *expression) {
+  sqlite3 *db = walker->pParse->db;
+  if (!has_rule(db, kRqliteTrustsDates)) return 0;
+  if (expression->op == TK_FUNCTION) return calls_date_function(db, expression);
+  return expression->op == TK_CAST || is_arithmetic(expression->op);
 }
 
 static int report_leak(Walker *walker) {
@@ -166,7 +197,7 @@ static int find_leak(Walker *walker, Expr *expression) {
   const int is_harmless = expression->op == TK_COLUMN
                               ? expression->iTable == view->iCursor && is_plain_column(view, expression->iColumn)
                               : never_fails(expression->op) && !ExprUseXSelect(expression);
-  return is_harmless ? WRC_Continue : report_leak(walker);
+  return is_harmless || computes_time(walker, expression) ? WRC_Continue : report_leak(walker);
 }
 
 static int find_fallible_expression(Walker *walker, Expr *expression) {
@@ -192,14 +223,12 @@ typedef struct {
   int nodes_left;
 } FailureSearch;
 
-// An overflow gives a real number, and a division by zero NULL.
 static int computes_without_failure(int operator) {
   switch (operator) {
-    case TK_PLUS: case TK_MINUS: case TK_STAR: case TK_SLASH: case TK_REM: case TK_BITAND: case TK_BITOR:
-    case TK_CASE: case TK_IF_NULL_ROW: case TK_SELECT: case TK_EXISTS:
+    case TK_BITAND: case TK_BITOR: case TK_CASE: case TK_IF_NULL_ROW: case TK_SELECT: case TK_EXISTS:
       return 1;
     default:
-      return never_fails(operator);
+      return is_arithmetic(operator) || never_fails(operator);
   }
 }
 
@@ -207,7 +236,8 @@ static int search_expression(Walker *walker, Expr *expression) {
   FailureSearch *search = (FailureSearch *)walker;
   int is_harmless;
   if (expression->op != TK_COLUMN) {
-    is_harmless = computes_without_failure(expression->op) || calls_current_user(walker, expression);
+    is_harmless = computes_without_failure(expression->op) || calls_current_user(walker, expression) ||
+                  computes_time(walker, expression);
   } else if (expression->iTable == search->view->iCursor) {
     is_harmless = is_plain_column(search->view, expression->iColumn);
   } else {
@@ -263,17 +293,17 @@ static int shows_all_rows(const SrcItem *source) {
 // Whether the view needs no barrier in this query. SQLite works from the outside in, so the query already has the
 // conditions that it gets from outer ones. Those that it may still get are in its sources and in HAVING.
 static int may_merge(const sqlite3 *db, Select *query, const SrcItem *view) {
-  if (db->bAsksForRights < kAsksAndMergesViews) return 0;
+  if (!has_rule(db, kRqliteMergesViews)) return 0;
   // The right to read all tables does not cover every virtual one.
   Walker sources = {.xExprCallback = sqlite3ExprWalkNoop, .xSelectCallback = find_fallible_source};
-  if (db->bAsksForRights == kAsksAndHidesNoTable && !sqlite3WalkSelect(&sources, view->u4.pSubq->pSelect)) return 1;
+  if (has_rule(db, kRqliteReadsAllTables) && !sqlite3WalkSelect(&sources, view->u4.pSubq->pSelect)) return 1;
   return shows_all_rows(view) || (hides_rows_safely(db, view) && chooses_rows_safely(db, query, view));
 }
 
 // Whether any condition may pass the barrier. Nothing in the view may fail for a hidden row: the condition would
 // choose the rows that it fails for, and so reveal their values.
 static int takes_conditions(const sqlite3 *db, const SrcItem *view) {
-  if (db->bAsksForRights >= kAsksAndMergesViews && hides_rows_safely(db, view)) return 1;
+  if (has_rule(db, kRqliteMergesViews) && hides_rows_safely(db, view)) return 1;
   Walker walker = {
       .pParse = db->pParse, .xExprCallback = find_fallible_expression, .xSelectCallback = find_fallible_source};
   sqlite3WalkSelect(&walker, view->u4.pSubq->pSelect);
@@ -281,8 +311,8 @@ static int takes_conditions(const sqlite3 *db, const SrcItem *view) {
 }
 
 // Whether this one may, to use an index. It must only compare plain columns.
-static int is_leakproof(Expr *condition, const SrcItem *view) {
-  Walker walker = {.xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
+static int is_leakproof(Parse *parse, Expr *condition, const SrcItem *view) {
+  Walker walker = {.pParse = parse, .xExprCallback = find_leak, .u.pSrcItem = (SrcItem *)view};
   sqlite3WalkExpr(&walker, condition);
   return !walker.eCode;
 }
@@ -299,11 +329,8 @@ static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument
   }
 }
 
-// While this is on, statements that are prepared report the actions of rights.h.
-void rqlite_ask_for_rights(sqlite3 *db, int asks, int merges_views, int reads_all_tables) {
-  const int merging = reads_all_tables ? kAsksAndHidesNoTable : kAsksAndMergesViews;
-  db->bAsksForRights = !asks ? 0 : merges_views ? merging : kAsksAndKeepsViews;
-}
+// `rights` is 0, or a sum of RqliteRights for the statements that are prepared from now on.
+void rqlite_ask_for_rights(sqlite3 *db, int rights) { db->bAsksForRights = rights; }
 
 // During a call of the authorizer: whether it is about the text of such a statement.
 int rqlite_authorizes_own_text(sqlite3 *db) { return db->pParse != 0 && is_own_text(db->pParse); }

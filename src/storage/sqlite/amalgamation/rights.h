@@ -11,3 +11,11 @@ enum RqliteAction {
   kRqliteOpen,             // the statement will open a virtual table of this module
   kRqliteNestedOpen,       // a statement inside of another one opens a table of this module
 };
+
+// The bits for rqlite_ask_for_rights().
+enum RqliteRights {
+  kRqliteAsks = 1,            // statements report the actions above
+  kRqliteMergesViews = 2,     // a view that cannot leak needs no barrier; writes: from level 5 on
+  kRqliteReadsAllTables = 4,  // so no view hides anything from the user
+  kRqliteTrustsDates = 8,     // date functions cannot leak; from level 8 on
+};

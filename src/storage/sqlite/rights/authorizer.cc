@@ -148,12 +148,15 @@ int Authorizer::authorize_pragma(const char* schema, std::string_view name, cons
 }
 
 void Authorizer::check_rights(bool checks) {
-  if (checks) denial_.clear();
+  if (!checks) return rqlite_ask_for_rights(database_, 0);
+  denial_.clear();
+  int rights = kRqliteAsks;
   // The plan of a read does not have to be that of other members.
-  const bool merges_views = rules_.has_fifth_level_rights || !is_writer_;
-  const bool reads_all =
-      checks && limits_ && limits_->allows_by_name(Right::kRead, UserLimits::kAllTables);
-  rqlite_ask_for_rights(database_, checks ? 1 : 0, merges_views ? 1 : 0, reads_all ? 1 : 0);
+  if (rules_.has_fifth_level_rights || !is_writer_) rights |= kRqliteMergesViews;
+  if (rules_.trusts_date_functions) rights |= kRqliteTrustsDates;
+  if (limits_ && limits_->allows_by_name(Right::kRead, UserLimits::kAllTables))
+    rights |= kRqliteReadsAllTables;
+  rqlite_ask_for_rights(database_, rights);
 }
 
 std::string Authorizer::denial_of_reading(const std::string& table) const {

@@ -46,6 +46,8 @@ class Authorizer {
     // Limited users have the rules of cluster level 5: they may send what programs send at their
     // start (access_check.h), and views are merged into their writes (amalgamation/rights.c).
     bool has_fifth_level_rights = false;
+    // A limited user's conditions with date functions may pass a view's barrier.
+    bool trusts_date_functions = false;
     // Whether foreign keys are enforced for clients without a setting of their own.
     bool shared_foreign_keys = false;
   };
