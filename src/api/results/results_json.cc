@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "api/results/column_format.h"
+#include "storage/command/level_hint.h"
 #include "storage/command/result.h"
 
 namespace rqlite::results {
@@ -50,7 +51,8 @@ void ResultsJson::begin_result() {
   row_impossible_.clear();
 }
 
-void ResultsJson::append_error(const std::string& error, sqlite::ErrorCodes codes) {
+void ResultsJson::append_error(const std::string& stored_error, sqlite::ErrorCodes codes) {
+  const std::string error = command::with_level_hint(stored_error);
   if (json_.back() != '{') json_ += ',';
   if (format_.errors != ErrorForm::kObject) {
     json_ += "\"error\":";

@@ -88,7 +88,7 @@ class ResultsJson {
   bool add_plain_row(std::span<const sqlite::ValueView> values);
   void add_object_row(std::span<const sqlite::ValueView> values);
   void append_value(std::size_t column, const sqlite::ValueView& value);
-  void append_error(const std::string& error, sqlite::ErrorCodes codes);
+  void append_error(const std::string& stored_error, sqlite::ErrorCodes codes);
   void append_time(double seconds);
   void plan_objects();
 
