@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "common/base/text.h"
 
@@ -16,72 +17,6 @@ constexpr std::size_t kQuotedBytesMax = 60;
 Status is_not(std::string_view text, std::string_view expected) {
   return invalid(fmt::format("\"{}\" is not {}", text.substr(0, kQuotedBytesMax), expected));
 }
-
-// Reads the parts of a time from left to right. One that is wrong makes the whole time invalid.
-class TimeReader {
- public:
-  explicit TimeReader(std::string_view text) : rest_(text) {}
-
-  std::optional<WallTime> read() {
-    const std::chrono::year year(number(4, kYearMax));
-    const std::chrono::month month(static_cast<unsigned>(after("-", 12)));
-    const std::chrono::day day(static_cast<unsigned>(after("-", 31)));
-    std::chrono::milliseconds time{0};
-    if (skip("Tt ")) {
-      time = time_of_day();
-      time -= zone();
-    }
-    const std::chrono::year_month_day date(year, month, day);
-    if (!is_valid_ || !rest_.empty() || !date.ok() || year < std::chrono::year(1970)) {
-      return std::nullopt;
-    }
-    return std::chrono::sys_days(date) + time;
-  }
-
- private:
-  static constexpr int kYearMax = 2261;  // of WallTime
-
-  bool skip(std::string_view one_of) {
-    if (rest_.empty() || one_of.find(rest_.front()) == std::string_view::npos) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  int number(std::size_t digits, std::uint64_t max) {
-    const std::uint64_t value = to_number(rest_.substr(0, digits)).value_or(UINT64_MAX);
-    is_valid_ = is_valid_ && rest_.size() >= digits && value <= max;
-    if (!is_valid_) return 0;
-    rest_.remove_prefix(digits);
-    return static_cast<int>(value);
-  }
-  int after(std::string_view separator, std::uint64_t max) {
-    is_valid_ = skip(separator) && is_valid_;
-    return number(2, max);
-  }
-  std::chrono::milliseconds time_of_day() {
-    std::chrono::milliseconds time = std::chrono::hours(number(2, 23));
-    time += std::chrono::minutes(after(":", 59));
-    if (!skip(":")) return time;
-    time += std::chrono::seconds(number(2, 60));
-    if (!skip(".")) return time;
-    int unit = 100;
-    do {
-      time += std::chrono::milliseconds(number(1, 9) * unit);
-      unit /= 10;
-    } while (is_valid_ && !rest_.empty() && is_digit(rest_.front()));
-    return time;
-  }
-  std::chrono::minutes zone() {
-    const bool is_west = rest_.starts_with('-');
-    // A URL turns a plus that is not escaped into a space.
-    if (skip("Zz") || !skip("+- ")) return {};
-    std::chrono::minutes offset = std::chrono::hours(number(2, 23));
-    if (skip(":") || !rest_.empty()) offset += std::chrono::minutes(number(2, 59));
-    return is_west ? -offset : offset;
-  }
-
-  std::string_view rest_;
-  bool is_valid_ = true;
-};
 
 }  // namespace
 
@@ -113,7 +48,7 @@ Result<WriteRange> parse_range(std::string_view text) {
 }
 
 Result<WallTime> parse_time(std::string_view text, std::optional<WallTime> now) {
-  if (const std::optional<WallTime> time = TimeReader(text).read()) return *time;
+  if (const std::optional<WallTime> time = parse_date_time(text)) return *time;
   // "0" is a duration, but looks like a write.
   if (const auto ago = parse_long_duration(std::string(text)); ago && now && text != "0") {
     return WallTime(*now - *ago);

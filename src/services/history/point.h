@@ -55,8 +55,7 @@ struct Target {
 // These fail with kInvalid, and a text for the user.
 Result<WriteId> parse_write(std::string_view text);
 Result<WriteRange> parse_range(std::string_view text);
-// RFC 3339, also with a space for the T, or without seconds or the time of day. Without a zone:
-// UTC. With `now`, also a duration before it, such as "10m" or "2d".
+// As parse_date_time(). With `now`, also a duration before it, such as "10m" or "2d".
 Result<WallTime> parse_time(std::string_view text, std::optional<WallTime> now = std::nullopt);
 // A write or a time.
 Result<Target> parse_target(std::string_view text, bool is_before,
