@@ -186,6 +186,7 @@ JsonTree Activity::report(const replica::Store::Applying& applying) {
   JsonTree& write = tree["applying"];
   write["request"] = applying->name();
   write["sql"] = applying->sql;
+  write["user"] = applying->user;
   write["seconds"] = seconds(applying->time);
   write["long"] = applying->is_open;
   return tree;

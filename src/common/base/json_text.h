@@ -13,6 +13,12 @@ namespace rqlite {
 // Appends `text` in quotes. Escapes `<`, `>`, `&`, U+2028 and U+2029, and replaces each byte that
 // is not UTF-8 by \ufffd. Other characters beyond ASCII stay as they are.
 void append_json_string(Bytes& to, std::string_view text);
+// The same by itself. It also keeps a name that a client has chosen on one line of the log.
+inline Bytes json_string(std::string_view text) {
+  Bytes quoted;
+  append_json_string(quoted, text);
+  return quoted;
+}
 
 void append_json_integer(Bytes& to, std::int64_t value);
 

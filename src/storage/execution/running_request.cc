@@ -36,7 +36,8 @@ std::optional<RunningRequest::Report> RunningRequest::report() {
                 one_line(reader.sql(), kSqlBytesMax),
                 clock_.now() - current_->began,
                 current_->is_open,
-                std::string(first)};
+                std::string(first),
+                std::string(reader.user().name)};
 }
 
 }  // namespace rqlite::execution

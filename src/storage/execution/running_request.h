@@ -24,6 +24,7 @@ class RunningRequest {
     Nanos time{0};               // since the request began
     bool is_open = false;        // it runs ahead of the decision about its entry
     std::string first_sql = {};  // the beginning of its first statement
+    std::string user = {};       // its sender; empty: not known
 
     // Such as "4711.3".
     [[nodiscard]] std::string name() const;

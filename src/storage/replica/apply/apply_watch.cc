@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/duration.h"
+#include "common/base/json_text.h"
 #include "common/base/log.h"
 
 namespace rqlite::replica {
@@ -33,7 +34,8 @@ ApplyWatch::Finding ApplyWatch::look() {
   if (!request) return Finding::kNothing;
   if (request->time >= std::max(kLoggedAfter, 2 * logged_at_)) {
     logged_at_ = request->time;
-    log("store", "other writes wait for request {}, which has run for {}{}: {}", request->name(),
+    log("store", "other writes wait for request {}{}, which has run for {}{}: {}", request->name(),
+        request->user.empty() ? "" : " of user " + json_string(request->user),
         format_duration(std::chrono::floor<std::chrono::seconds>(request->time)),
         request->is_open ? " (POST /activity?stop=" + request->name() + " cancels it)" : "",
         request->sql);

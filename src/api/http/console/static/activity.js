@@ -48,8 +48,9 @@ const sender = ({user, client, forwarded, mcp_tool: tool}) =>
 async function refresh() {
   const {running, slowest, applying} = JSON.parse(await ask("GET", "/activity"));
   const own = applying && running.find((each) => each.stop === applying.request);
+  const writer = own ? sender(own) : applying?.user;
   const writes = (applying?.long ? [applying] : []).map((each) => [`write ${each.request}`,
-    `${time(each.seconds)}, ${own ? `${sender(own)}, ` : ""}all other writes wait for it`,
+    `${time(each.seconds)}, ${writer ? `${writer}, ` : ""}all other writes wait for it`,
     () => makeItem(each.sql, stopButton(each.request))]);
   const others = running.filter((each) => each !== own).map((each) => [`running ${each.id} ${each.stop}`,
     `${time(each.seconds)}, ${sender(each)}`, () => makeItem(each.sql, each.stop ? stopButton(each.stop) : "")]);
