@@ -34,6 +34,7 @@ struct RequestField {
     kSetup = 13,
     kUser = 14,
     kUserLimits = 15,
+    kUserTimeLimit = 16,
   };
 };
 struct RequestStatementField {
@@ -242,6 +243,10 @@ void RequestBuilder::set_user(UserView user) {
   if (user.is_limited()) {
     request_.add_bytes(RequestField::kUserLimits, user.limits.data(), user.limits.size());
   }
+  if (user.time_limit.count() > 0) {
+    request_.add_uint32(RequestField::kUserTimeLimit,
+                        static_cast<std::uint32_t>(user.time_limit.count()));
+  }
 }
 
 void RequestBuilder::set_moment(const Moment& moment) {
@@ -445,6 +450,9 @@ RequestReader::RequestReader(BytesView request) {
           break;
         case tag_and_type(RequestField::kUserLimits, pbf_wire_type::length_delimited):
           user_.limits = bytes_of(at.get_view());
+          break;
+        case tag_and_type(RequestField::kUserTimeLimit, pbf_wire_type::varint):
+          user_.time_limit = std::chrono::milliseconds(at.get_uint32());
           break;
         case tag_and_type(RequestField::kBranchSteps, pbf_wire_type::varint):
           branch_steps_ = at.get_uint64();

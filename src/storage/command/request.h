@@ -102,6 +102,8 @@ struct Trace {
 //    13 bytes   setup of the Session
 //    14 bytes   name of the user
 //    15 bytes   limits of the user
+//   from level 8 on:
+//    16 varint  time limit of the user, in milliseconds
 //   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
 //          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing,
 //          2048 spreads_keys, 4096 is_of_tool

@@ -122,6 +122,17 @@ TEST_F(ProposerTest, SqlThatWasLongIsOpenedAtOnce) {
   EXPECT_EQ(told_, Told(4, "ok"));
 }
 
+TEST_F(ProposerTest, WriteKeepsTheTimeLimitOfAUserThatNoFileKnows) {
+  using std::chrono::seconds;
+  const Bytes limits = sqlite::UserLimits::encode({});
+  Bytes batch;
+  command::RequestBuilder(batch, {}).set_user({"gone", limits, seconds(3)});
+  const command::UserView user = command::RequestReader(command::first_request(batch)).user();
+  EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(3));
+  EXPECT_EQ(proposer_->time_limit_of(user, seconds(9)), seconds(3));
+  EXPECT_EQ(proposer_->time_limit_of(user, seconds(1)), seconds(1));
+}
+
 TEST_F(ProposerTest, OneLongRunOpensOnlyOneShortOne) {
   const char* const sql = "DELETE FROM t WHERE (SELECT max(value) FROM generate_series(1, v)) > 1";
   write("INSERT INTO t VALUES(200000)");

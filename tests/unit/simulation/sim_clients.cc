@@ -35,7 +35,8 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::u
   if (client % kClientsPerMember == 0) {
     // It may do exactly this.
     const Bytes limits = sqlite::UserLimits::encode({{"w", {sqlite::Right::kInsert}}}, 1);
-    builder.set_user({"limited", limits});
+    const bool has_time_limit = seq % 2 == 0 && command::requests_carry_time_limits(level);
+    builder.set_user({"limited", limits, std::chrono::hours(has_time_limit ? 1 : 0)});
   }
   if (is_json) {
     builder.begin_statement(R"(INSERT INTO "w"("r") VALUES(?))");

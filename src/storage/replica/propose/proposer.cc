@@ -70,8 +70,10 @@ command::Header Proposer::make_header() {
 }
 
 Nanos Proposer::time_limit_of(command::UserView user, Nanos timeout) const {
-  return time_limit_of_ && user.is_limited() ? lower_limit(timeout, time_limit_of_(user.name))
-                                             : timeout;
+  if (!user.is_limited()) return timeout;
+  // The file may have lost the user since the write was accepted, or have lowered its limit.
+  const Nanos present = time_limit_of_ ? time_limit_of_(user.name) : Nanos(0);
+  return lower_limit(timeout, lower_limit(user.time_limit, present));
 }
 
 void Proposer::write(Bytes batch, const std::optional<command::StreamPlace>& place,
@@ -132,8 +134,7 @@ WriteFacts Proposer::facts_of(Write& write, const Resources& resources) {
           .must_be_short = write.must_be_short,
           .is_screened = write.is_screened,
           .timeout = write.timeout,
-          .user_limit =
-              time_limit_of_ ? time_limit_of(command::RequestReader(first).user(), {}) : Nanos(0),
+          .user_limit = time_limit_of(command::RequestReader(first).user(), {}),
           .deferrals = write.deferrals,
           .was_long = write.was_long};
 }
