@@ -38,10 +38,11 @@ std::vector<Turns::Key> keys_of(BytesView request) {
   return keys;
 }
 
-// Whether the call comes with the limits of `user`. Its statements need not repeat them.
+// Whether the call comes with the name and the limits of `user`. Its statements need not repeat
+// them.
 bool has_limits_of(const command::User& user, const Call& call) {
   const command::RequestReader request(command::first_request(call.request));
-  return call.sender.limits == user.limits &&
+  return call.sender.view().acts_as(user.view()) &&
          (!request.user().is_limited() || request.user().limits == user.limits);
 }
 

@@ -70,14 +70,14 @@ Result<Bytes> watched_statements(LocalNode& node, net::Request& request) {
   return std::move(parsed->encoded);
 }
 
-// Tells whether the sender of a request may still query, with the limits that it had.
+// Tells whether the sender of a request may still query, with the name and the limits that it had.
 class AccessCheck : public std::enable_shared_from_this<AccessCheck> {
  public:
   AccessCheck(LocalNode::Users& users, const net::Request& request)
       : users_(users),
         headers_(authorization_of(request)),
         client_(request.client),
-        limits_(users.sender_of(request).limits) {}
+        sender_(users.sender_of(request)) {}
 
   watch::Access check() {
     // A grant that arrived late may be outdated. Asking again is quick, now that the hash is known.
@@ -87,7 +87,8 @@ class AccessCheck : public std::enable_shared_from_this<AccessCheck> {
     head.headers = &headers_;
     head.client = client_;
     users_.may_query(head, [self = shared_from_this()](const Result<net::Request>& checked) {
-      const bool is_same = checked.ok() && self->users_.sender_of(*checked).limits == self->limits_;
+      const bool is_same =
+          checked.ok() && self->users_.sender_of(*checked).view().acts_as(self->sender_.view());
       self->access_ = is_same ? watch::Access::kGranted : watch::Access::kRevoked;
     });
     return access_;
@@ -97,7 +98,7 @@ class AccessCheck : public std::enable_shared_from_this<AccessCheck> {
   LocalNode::Users& users_;
   const MadeHeaders headers_;
   const std::string client_;
-  const Bytes limits_;
+  const command::User sender_;
   std::atomic<watch::Access> access_{watch::Access::kGranted};
 };
 
