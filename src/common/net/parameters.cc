@@ -1,5 +1,6 @@
 #include "common/net/parameters.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include "common/base/duration.h"
@@ -102,6 +103,14 @@ std::int64_t Parameters::number(std::string_view name, std::int64_t fallback) co
 std::string_view Parameters::text(std::string_view name, std::string_view fallback) const {
   const std::string* value = find(name);
   return value == nullptr ? fallback : *value;
+}
+
+std::optional<std::string_view> Parameters::first_other_than(
+    std::initializer_list<std::string_view> known) const {
+  for (const auto& [name, value] : values_) {
+    if (std::ranges::find(known, name) == known.end()) return name;
+  }
+  return std::nullopt;
 }
 
 std::vector<std::string_view> Parameters::all(std::string_view name) const {

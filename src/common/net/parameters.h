@@ -2,6 +2,8 @@
 
 #include <chrono>
 #include <cstdint>
+#include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +38,9 @@ class Parameters {
   [[nodiscard]] std::string_view text(std::string_view name, std::string_view fallback) const;
   // The values of all parameters called `name`, in order.
   [[nodiscard]] std::vector<std::string_view> all(std::string_view name) const;
+  // The first name that is not among `known`; nullopt if there is none.
+  [[nodiscard]] std::optional<std::string_view> first_other_than(
+      std::initializer_list<std::string_view> known) const;
   // `name` must be one that parse() checks as a duration.
   [[nodiscard]] std::chrono::nanoseconds duration(std::string_view name,
                                                   std::chrono::nanoseconds fallback) const;

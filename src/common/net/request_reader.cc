@@ -40,6 +40,13 @@ bool names_a_version(const beast::flat_buffer& received) {
   return is_digit(line[start + 6]) && line[start + 7] == '.' && is_digit(line[start + 8]);
 }
 
+// Whether these bytes, which follow a complete request, cannot be the method of the next one.
+bool begins_no_request(std::string_view rest) {
+  rest.remove_prefix(std::min(rest.find_first_not_of("\r\n"), rest.size()));
+  const std::size_t end = rest.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+  return end != std::string_view::npos && (end == 0 || rest[end] != ' ');
+}
+
 // Whether one of the Connection fields names `option`.
 bool has_connection_option(const beast::http::fields& fields, std::string_view option) {
   const auto [first, last] = fields.equal_range(Field::connection);
@@ -176,6 +183,14 @@ void RequestReader::check_head() {
   // HTTP/1.0 does not have this header, so a proxy may have seen the request end elsewhere.
   if (encoding != message.end() && message.version() == 10) {
     refuse(kBadRequest);
+    return;
+  }
+  // The sender has left out the length, or a stray line feed has ended its head early. Some routes
+  // would report the success of an empty request.
+  const bool has_length = parser_->content_length() || parser_->chunked();
+  if (!has_length && message.method_string() == "POST" && begins_no_request(text_in(buffer_))) {
+    refuse({411, "Length Required",
+            "the request has a body, but no Content-Length before its first empty line\n"});
     return;
   }
   // HTTP/1.0 does not have this header: RFC 9110, 10.1.1.

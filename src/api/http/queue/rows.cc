@@ -1,5 +1,6 @@
 #include "api/http/queue/rows.h"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "api/http/queue/rows_body.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/pending_request.h"
+#include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "services/queue/write_queue.h"
 #include "services/requests/requests.h"
@@ -23,9 +25,28 @@ std::string_view table_in_path(const net::Request& request) {
   return std::string_view(request.path).substr(kPrefix.size());
 }
 
+// A sender that meant to send rows must not take the success of an empty batch for its own.
+std::optional<net::Response> refusal_of_missing_body(const net::Request& request) {
+  if (!trimmed(request.body, kJsonBlanks).empty()) return std::nullopt;
+  if (const auto unknown = request.parameters.first_other_than(
+          {"column", "db_timeout", "errors", "extra", "noleader", "pretty", "queue", "raft_index",
+           "redirect", "results", "retries", "timeout", "timings", "transaction", "wait"})) {
+    return net::Response::text(400,
+                               "the body is empty, and the parameter " + json_string(*unknown) +
+                                   " is unknown: send rows as JSON in the body, not in the URL");
+  }
+  // The node that a client reaches answers this route itself, so these are the client's headers.
+  if (request.body.empty() && request.headers->values("Content-Length").empty() &&
+      request.headers->values("Transfer-Encoding").empty()) {
+    return net::Response::text(
+        411, "the request has no Content-Length, so its body was not read: nothing is queued");
+  }
+  return std::nullopt;
+}
+
 // Empty if the body has no rows.
-Result<Bytes> encode_rows(const LocalNode& node, net::Request& request,
-                          command::RequestFlags flags) {
+Result<Bytes> encode_rows(const LocalNode& node, net::Request& request, command::RequestFlags flags,
+                          command::UserView sender) {
   RowsTarget target{.table = table_in_path(request)};
   if (request.parameters.has("column")) target.column = request.parameters.text("column", "");
   if (flags.spreads_keys) {
@@ -34,8 +55,8 @@ Result<Bytes> encode_rows(const LocalNode& node, net::Request& request,
   }
   const Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return key.error();
-  Result<requests::Statements> parsed = parse_rows(std::move(request.body), target, flags, *key,
-                                                   node.users().sender_of(request).view());
+  Result<requests::Statements> parsed =
+      parse_rows(std::move(request.body), target, flags, *key, sender);
   if (!parsed.ok()) return parsed.error();
   if (const std::string why = node.refusal(*parsed); !why.empty()) return invalid(why);
   return parsed->count == 0 ? Bytes() : std::move(parsed->encoded);
@@ -44,8 +65,10 @@ Result<Bytes> encode_rows(const LocalNode& node, net::Request& request,
 void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply) {
   RequestOptions options(request.parameters, node);
   options.flags.transaction |= node.options().queue_requests_are_atomic;
+  const command::User sender = node.users().sender_of(request);
   // An agent can only repeat its whole batch. But `transaction` is part of what a key stands for.
-  if (node.queue()->are_dead_letters_full() && request.headers->values("Idempotency-Key").empty()) {
+  if (node.queue()->are_dead_letters_full() &&
+      request.headers->values("Idempotency-Key").empty()) {
     queue::impose_transaction(options.flags, node.member().level());
   }
   options.flags.spreads_keys = request.parameters.has("extra");
@@ -54,7 +77,7 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
     if (!has_level.ok()) return reply->send(retry_later(has_level.text()));
   }
   node.counters().add(Counter::kQueuedExecutions);
-  Result<Bytes> encoded = encode_rows(node, request, options.flags);
+  Result<Bytes> encoded = encode_rows(node, request, options.flags, sender.view());
   if (!encoded.ok()) {
     const Status& why = encoded.error();
     return reply->send(net::Response::text(why.code() == Code::kTooLarge ? 413 : 400, why.text()));
@@ -85,6 +108,7 @@ void queue_if_table_exists(LocalNode& node, net::Request request,
 void insert_rows(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());
   if (refuses_write(node, *reply) || refuses_reader(node, request, *reply)) return;
+  if (auto refusal = refusal_of_missing_body(request)) return reply->send(*std::move(refusal));
   // Other tables may be created later. These are mistakes in the URL, which no resend would
   // correct.
   const std::string_view table = table_in_path(request);
