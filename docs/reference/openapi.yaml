@@ -127,6 +127,11 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "408": {$ref: "#/components/responses/QueueTimeout"}
+        "411":
+          description: The request has neither `Content-Length` nor chunks. Nothing is queued.
+          content:
+            text/plain:
+              schema: {type: string}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -171,6 +176,8 @@ paths:
         - $ref: "#/components/parameters/sequence_number"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/letter_user"
+        - $ref: "#/components/parameters/letter_table"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/limit"
       responses:
@@ -193,6 +200,8 @@ paths:
         - $ref: "#/components/parameters/sequence_number"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/letter_user"
+        - $ref: "#/components/parameters/letter_table"
         - $ref: "#/components/parameters/force"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/all_nodes"
@@ -223,6 +232,8 @@ paths:
         - $ref: "#/components/parameters/sequence_number"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/letter_user"
+        - $ref: "#/components/parameters/letter_table"
         - $ref: "#/components/parameters/node"
       responses:
         "200":
@@ -2077,6 +2088,16 @@ components:
       in: query
       description: The maximum number of dead letters to list.
       schema: {type: integer, format: int64, minimum: 0}
+    letter_user:
+      name: user
+      in: query
+      description: Only the dead letters of this user.
+      schema: {type: string, minLength: 1}
+    letter_table:
+      name: table
+      in: query
+      description: Only the dead letters that write to this table or view.
+      schema: {type: string, minLength: 1}
     force:
       name: force
       in: query
@@ -2694,6 +2715,7 @@ components:
             properties:
               error: {type: string}
               table: {type: string}
+              user: {type: string, description: "Absent for unnamed senders, and beyond the 100 largest groups."}
               rows: {type: integer, description: Each statement counts as one.}
               dead_letters: {type: integer}
         last_dead_letter: {type: string, description: Its sequence number.}
@@ -2813,6 +2835,7 @@ components:
           properties:
             request: {type: string}
             sql: {type: string}
+            user: {type: string}
             seconds: {type: number}
             long: {type: boolean, description: Whether it is a long write. Only those can be cancelled.}
 

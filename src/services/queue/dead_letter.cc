@@ -177,9 +177,10 @@ bool update_dead_letter(DeadLetter& letter, const FailedRequest& copy) {
   return true;
 }
 
-void replace_limits(DeadLetter& letter, BytesView limits) {
+void replace_limits(DeadLetter& letter, command::UserView present) {
   const command::RequestReader reader = reader_of(letter.encoded);
-  letter.encoded = part_of(reader, reader.key(), {reader.user().name, limits});
+  present.name = reader.user().name;
+  letter.encoded = part_of(reader, reader.key(), present);
 }
 
 bool is_repeatable(BytesView encoded, const command::RequestResult& result) {

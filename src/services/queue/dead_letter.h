@@ -49,6 +49,11 @@ struct DeadLetter {
   // It may depend on what earlier statements did to its connection, and these are left out.
   bool depends_on_stored = false;
 
+  // Its sender, as a view into `encoded`.
+  [[nodiscard]] command::UserView user() const {
+    return command::RequestReader(command::first_request(encoded)).user();
+  }
+
   friend bool operator==(const DeadLetter&, const DeadLetter&) = default;
 };
 
@@ -61,7 +66,7 @@ DeadLetter make_dead_letter(const FailedRequest& failed);
 bool update_dead_letter(DeadLetter& letter, const FailedRequest& copy);
 
 // Lets the letter run under other limits of its user. Precondition: it has limits.
-void replace_limits(DeadLetter& letter, BytesView limits);
+void replace_limits(DeadLetter& letter, command::UserView present);
 
 // Whether the client of a failed request may send it again as it is: nothing of it is stored, and
 // no idempotency key would only repeat the error.

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "common/base/log.h"
@@ -15,6 +14,7 @@ void DeadLetters::Segment::append(Bytes& records, const DeadLetter& letter) {
   append_dead_letter(records, header, letter);
   bytes += records.size() - before;
   letters++;
+  last_number = letter.number;
   summary.add(letter);
 }
 
@@ -52,6 +52,7 @@ Status DeadLetters::recover() {
     if (!synced.ok()) warn("queue", "{}", synced.text());
   }
   MutexLock lock(mutex_);
+  for (const auto& [id, each] : segments_) summary_.add(each.summary);
   count();
   return {};
 }
@@ -81,8 +82,11 @@ void DeadLetters::add(std::vector<FailedRequest> failures) {
       added_updates_.push_back(std::move(each));
     } else if (options_.bytes_max > 0 || !each.is_delivered) {
       unwritten_.push_back({each.stream, make_dead_letter(each)});
+      Unwritten& added = unwritten_.back();
+      added.summary.add(added.letter);
+      summary_.add(added.summary);
       usage_.pending++;
-      usage_.pending_bytes += unwritten_.back().letter.encoded.size();
+      usage_.pending_bytes += added.letter.encoded.size();
     }
   }
   note_fullness();
@@ -143,7 +147,7 @@ Result<std::size_t> DeadLetters::write_some(std::size_t letters) {
   std::size_t taken = 0;
   for (; taken < letters; taken++) {
     MutexLock lock(mutex_);
-    const auto& [stream, letter, is_discarded] = unwritten_[taken];
+    const auto& [stream, letter, summary, is_discarded] = unwritten_[taken];
     const bool is_same_stream = stream == segment.header.stream;
     if (is_same_stream && letter.number <= segment.header.last) continue;
     const bool fits = is_same_stream && segment.bytes <= kRecordsOffset + options_.segment_bytes;
@@ -156,13 +160,12 @@ Result<std::size_t> DeadLetters::write_some(std::size_t letters) {
     segment.header.last = letter.number;
     if (!is_discarded) segment.append(records, letter);
   }
+  const std::uint64_t id = has_news && extends ? segments_.rbegin()->first : next_id_;
   if (has_news) {
-    const std::uint64_t id = extends ? segments_.rbegin()->first : next_id_;
     // Another attempt writes the same bytes to the same place, so even a failed sync does no harm.
     may_extend_ = extends;
     RETURN_IF_ERROR(extends ? extend(id, segment, records)
                             : create(id, encode_header(segment.header) + records));
-    segments_[id] = std::move(segment);
     next_id_ = id + 1;
     may_extend_ = true;
     // An empty file that cannot be deleted stays until the next time.
@@ -172,7 +175,9 @@ Result<std::size_t> DeadLetters::write_some(std::size_t letters) {
     });
   }
   MutexLock lock(mutex_);
+  if (has_news) put_segment(id, std::move(segment));
   for (std::size_t i = 0; i < taken; i++, unwritten_.pop_front()) {
+    summary_.remove(unwritten_.front().summary);
     usage_.pending--;
     usage_.pending_bytes -= unwritten_.front().letter.encoded.size();
   }
@@ -213,15 +218,21 @@ Status DeadLetters::sync_directory() {
   return {};
 }
 
+void DeadLetters::put_segment(std::uint64_t id, Segment segment) {
+  Segment& place = segments_[id];
+  summary_.add(segment.summary);
+  summary_.remove(place.summary);
+  place = std::move(segment);
+}
+
 void DeadLetters::count() {
-  usage_.letters = usage_.bytes = 0;
-  written_summary_ = {};
+  usage_.letters = usage_.bytes = last_written_ = 0;
   written_ranges_.clear();
   for (const auto& [id, each] : segments_) {
     usage_.letters += each.letters;
     usage_.bytes += each.letters > 0 ? each.bytes : 0;
     usage_.highest_number = std::max(usage_.highest_number, each.header.last);
-    written_summary_.add(each.summary);
+    last_written_ = std::max(last_written_, each.last_number);
     written_ranges_.push_back({each.header.first, each.header.last});
   }
   note_fullness();
@@ -229,6 +240,13 @@ void DeadLetters::count() {
 
 void DeadLetters::note_fullness() {
   is_full_ = options_.bytes_max > 0 && usage_.bytes + usage_.pending_bytes >= options_.bytes_max;
+}
+
+bool DeadLetters::is_full_for(BytesView user) {
+  if (!is_full_) return false;
+  MutexLock lock(mutex_);
+  const bool is_twice_full = (usage_.bytes + usage_.pending_bytes) / 2 >= options_.bytes_max;
+  return is_twice_full || summary_.holds_share(user, options_.bytes_max);
 }
 
 std::vector<DeadLetter> DeadLetters::unwritten_letters(const Selector& is_selected) {
@@ -273,17 +291,20 @@ Status DeadLetters::read(Range range, const std::function<bool(std::vector<DeadL
   return {};
 }
 
-Result<std::uint64_t> DeadLetters::remove(Range range) {
+Result<std::uint64_t> DeadLetters::remove(Range range, const LetterFilter& filter) {
   const Status written = write();
   MutexLock disk(disk_mutex_);
-  std::set<std::uint64_t> resent;
+  std::set<std::uint64_t> in_queue;
   {
     MutexLock lock(mutex_);
-    std::ranges::copy_if(resent_, std::inserter(resent, resent.end()),
-                         [range](std::uint64_t number) { return range.contains(number); });
+    in_queue = resent_;
   }
+  std::set<std::uint64_t> resent;  // those that would have been removed
   const auto is_selected = [&](const DeadLetter& each) {
-    return range.contains(each.number) && !resent.contains(each.number);
+    if (!range.contains(each.number) || !filter.selects_whole(each)) return false;
+    if (!in_queue.contains(each.number)) return true;
+    resent.insert(each.number);
+    return false;
   };
   const std::size_t unwritten = written.ok() ? 0 : unwritten_letters(is_selected).size();
   // After another error, the disk may have those letters all the same.
@@ -307,6 +328,7 @@ Status DeadLetters::discard_unwritten(const Selector& is_selected) {
       Unwritten& each = unwritten_[i];
       if (!is_selected(each.letter)) continue;
       usage_.pending_bytes -= std::exchange(each.letter.encoded, {}).size();
+      summary_.remove(std::exchange(each.summary, {}));
       each.is_discarded = true;
       end = i + 1;
     }
@@ -330,6 +352,8 @@ Result<std::uint64_t> DeadLetters::rewrite(Range range, const Selector& is_remov
     if (letters->empty() && next != segments_.end()) {
       RETURN_IF_ERROR(files_.remove(path_of(id)));
       has_unsynced_names_ = true;
+      MutexLock lock(mutex_);
+      summary_.remove(segment.summary);
       segments_.erase(current);
     } else {
       Bytes content = encode_header(segment.header);
@@ -338,7 +362,8 @@ Result<std::uint64_t> DeadLetters::rewrite(Range range, const Selector& is_remov
       // After a failure, the file may be either version. Readers skip a gap behind the shorter one.
       segment.bytes = std::max(segment.bytes, rewritten.bytes);
       RETURN_IF_ERROR(create(id, content));
-      segment = std::move(rewritten);
+      MutexLock lock(mutex_);
+      put_segment(id, std::move(rewritten));
     }
     MutexLock lock(mutex_);
     count();
@@ -352,10 +377,11 @@ DeadLetters::Usage DeadLetters::usage() {
   return usage_;
 }
 
-LetterSummary DeadLetters::summary() {
+DeadLetters::Summary DeadLetters::summary() {
   MutexLock lock(mutex_);
-  LetterSummary all = written_summary_;
-  for (const Unwritten& each : unwritten_) all.add(each.letter);
+  Summary all{summary_.groups(), last_written_};
+  for (const Unwritten& each : unwritten_)
+    all.last_number = std::max(all.last_number, each.letter.number);
   return all;
 }
 

@@ -14,6 +14,7 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "services/queue/dead_letter.h"
+#include "services/queue/letter_filter.h"
 #include "services/queue/letter_summary.h"
 #include "services/queue/spool_segment.h"
 
@@ -25,9 +26,9 @@ namespace rqlite::queue {
 // they are synced. A start may report the failures of the last stream again, so the newest segment
 // stays, even when it is empty, and letters up to its `last` are ignored. A letter that a user has
 // removed therefore never returns.
-// Bounds: no letter is ever dropped. While is_full(), callers leave failures with their clients.
-// Threads: any. Only write(), read() and remove() wait for the disk.
-// Failure: after an error, nothing is lost, and the call may be repeated.
+// Bounds: no letter is ever dropped. While is_full_for() a user, callers leave its failures with
+// its clients. Threads: any. Only write(), read() and remove() wait for the disk. Failure: after an
+// error, nothing is lost, and the call may be repeated.
 class DeadLetters {
  public:
   struct Options {
@@ -60,9 +61,11 @@ class DeadLetters {
   // methods.
   Status read(Range range, const std::function<bool(std::vector<DeadLetter>)>& take)
       EXCLUDES(disk_mutex_, mutex_);
-  // Removes letters, also those that a full disk cannot take, and returns their count.
+  // Removes the letters that `filter` selects whole, also those that a full disk cannot take, and
+  // returns their count.
   // kInvalid: some stay, because they are in the queue again.
-  Result<std::uint64_t> remove(Range range) EXCLUDES(disk_mutex_, mutex_);
+  Result<std::uint64_t> remove(Range range, const LetterFilter& filter = {})
+      EXCLUDES(disk_mutex_, mutex_);
 
   struct Usage {
     std::uint64_t letters = 0;  // on disk
@@ -77,7 +80,14 @@ class DeadLetters {
   [[nodiscard]] Usage usage() EXCLUDES(mutex_);
   // Whether the letters have reached Options::bytes_max. Takes no lock.
   [[nodiscard]] bool is_full() const { return is_full_; }
-  [[nodiscard]] LetterSummary summary() EXCLUDES(mutex_);
+  // Whether they are full, and the user holds its share of them. At twice the limit, that goes for
+  // every user. Takes a lock only if they are full.
+  [[nodiscard]] bool is_full_for(BytesView user) EXCLUDES(mutex_);
+  struct Summary {
+    LetterSummary::Groups groups;
+    std::uint64_t last_number = 0;
+  };
+  [[nodiscard]] Summary summary() EXCLUDES(mutex_);
   // Whether the number lies among those of the letters, so that this node has given it out.
   [[nodiscard]] bool covers(std::uint64_t number) EXCLUDES(mutex_);
 
@@ -86,6 +96,7 @@ class DeadLetters {
     SegmentHeader header;
     std::uint64_t letters = 0;
     std::uint64_t bytes = kRecordsOffset;
+    std::uint64_t last_number = 0;  // of a letter that it still has
     LetterSummary summary = {};
 
     // Counts the letter, and appends its record.
@@ -94,6 +105,7 @@ class DeadLetters {
   struct Unwritten {
     StreamId stream;
     DeadLetter letter;
+    LetterSummary summary = {};  // of this letter
     // A user has removed it. It still advances `last`, so that no start reports it again.
     bool is_discarded = false;
   };
@@ -119,6 +131,8 @@ class DeadLetters {
   Result<std::uint64_t> rewrite(Range range, const Selector& is_removed) REQUIRES(disk_mutex_)
       EXCLUDES(mutex_);
   Status sync_directory() REQUIRES(disk_mutex_);
+  // Adds or replaces a segment, and its part of `summary_`.
+  void put_segment(std::uint64_t id, Segment segment) REQUIRES(disk_mutex_, mutex_);
   // Publishes the state of `segments_` to the methods that do not wait for the disk.
   void count() REQUIRES(disk_mutex_, mutex_);
   void note_fullness() REQUIRES(mutex_);
@@ -141,7 +155,8 @@ class DeadLetters {
   Mutex mutex_;
   std::deque<Unwritten> unwritten_ GUARDED_BY(mutex_);  // removing one also needs disk_mutex_
   std::vector<FailedRequest> added_updates_ GUARDED_BY(mutex_);
-  LetterSummary written_summary_ GUARDED_BY(mutex_);
+  LetterSummary summary_ GUARDED_BY(mutex_);  // the sum of those in `segments_` and `unwritten_`
+  std::uint64_t last_written_ GUARDED_BY(mutex_) = 0;
   std::vector<Range> written_ranges_ GUARDED_BY(mutex_);
   std::set<std::uint64_t> resent_ GUARDED_BY(mutex_);
   Usage usage_ GUARDED_BY(mutex_);

@@ -12,12 +12,13 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "common/base/top_list.h"
 #include "storage/command/result.h"
 
 namespace rqlite::queue {
 
 // Decides what the log says about failed writes without a client: each distinct error at once, and
-// then its count once in each kInterval.
+// then its count once in each kInterval. A line names the users with the most such errors.
 //
 // Bound: beyond kErrorsMax errors at a time, all further ones share a line. Thread-safe.
 class FailureLog {
@@ -29,9 +30,9 @@ class FailureLog {
   explicit FailureLog(const char* what = "queued statement", const char* route = "/db/queue")
       : what_(what), route_(route) {}
 
-  // These count errors, and return whether a line has become due.
-  bool note(const command::RequestResult& result) EXCLUDES(mutex_);
-  bool count(std::string_view error) EXCLUDES(mutex_);
+  // These count errors, and return whether a line has become due. `batch` has the one request.
+  bool note(const command::RequestResult& result, BytesView batch = {}) EXCLUDES(mutex_);
+  bool count(std::string_view error, std::string_view user = {}) EXCLUDES(mutex_);
   [[nodiscard]] std::optional<TimePoint> due() EXCLUDES(mutex_);
   // Returns the lines that are due.
   std::vector<std::string> take_lines(TimePoint now) EXCLUDES(mutex_);
@@ -40,6 +41,7 @@ class FailureLog {
   struct Repeats {
     std::uint64_t count = 0;  // since the last line
     TimePoint due = TimePoint::min();
+    TopList users = {};  // likewise since the last line
   };
 
   const char* const what_;

@@ -166,7 +166,7 @@ void Replay::note_results(std::vector<Request> requests,
     if (requests[i].number <= stream.settled()) continue;
     if (results[i].failed_everywhere()) {
       progress_.failed_requests++;
-      deps_.failure_log.note(results[i]);
+      deps_.failure_log.note(results[i], requests[i].encoded);
       if (is_lost(requests[i])) lost++;
     }
     add_failure(failures, stream.id(), requests[i], results[i]);

@@ -62,11 +62,10 @@ class LetterWaiter final : public AdmissionWaiter, public Waiter {
 };
 
 void renew_limits(DeadLetter& letter, const ResendOptions& options) {
-  const command::UserView user =
-      command::RequestReader(command::first_request(letter.encoded)).user();
-  if (!user.is_limited() || !options.present_limits) return;
-  const Bytes limits = options.present_limits(user.name);
-  if (!limits.empty() && limits != user.limits) replace_limits(letter, limits);
+  const command::UserView user = letter.user();
+  if (!user.is_limited() || !options.present_user) return;
+  const command::User present = options.present_user(user.name);
+  if (present.is_limited() && present.view() != user) replace_limits(letter, present.view());
 }
 
 bool is_skipped(const DeadLetter& letter, const ResendOptions& options, std::size_t bytes_max) {
@@ -83,6 +82,8 @@ Resent resend(WriteQueue& queue, const ResendOptions& options, const Clock& cloc
   Resent resent;
   std::uint64_t skipped = 0;
   const auto resend_group = [&](std::vector<DeadLetter> letters) {
+    std::erase_if(letters,
+                  [&](const DeadLetter& each) { return !options.filter.selects_part_of(each); });
     for (DeadLetter& each : letters) renew_limits(each, options);
     skipped += std::erase_if(letters, [&](const DeadLetter& each) {
       return is_skipped(each, options, queue.limits().bytes_max);

@@ -12,11 +12,12 @@ namespace rqlite::queue {
 
 struct ResendOptions {
   DeadLetters::Range range;
+  LetterFilter filter = {};
   bool forces = false;  // also letters that may have been stored, or depend on stored statements
   Nanos timeout{0};     // for each group of letters
   bool can_spread_keys = true;  // the cluster; otherwise letters that need it are skipped
-  // The limits that a limited user has now; empty: the letter keeps its own. May be null.
-  std::function<Bytes(BytesView user)> present_limits = nullptr;
+  // A limited user as it is now; without limits, the letter keeps its own. May be null.
+  std::function<command::User(BytesView name)> present_user = nullptr;
 };
 
 struct Resent {

@@ -114,8 +114,8 @@ void Spooler::log_failures(TimePoint now) {
   if (!std::exchange(were_letters_full_, is_full) && is_full) {
     warn("queue",
          "the dead letters have reached -write-queue-failed-bytes. Until you resend or discard "
-         "them at /db/queue/failed, queued writes wait for their execution, and failing ones get "
-         "status 503");
+         "them at /db/queue/failed, the queued writes of the users with the most letters wait for "
+         "their execution, and failing ones get status 503");
   }
 }
 

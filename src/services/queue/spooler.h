@@ -87,8 +87,8 @@ class Spooler {
   // Whether so many failures wait for the disk that no further batch may be sent.
   [[nodiscard]] bool is_congested() const { return is_congested_; }
   // Has the thread log the errors of an applied request. Does not block.
-  void log_errors(const command::RequestResult& result) EXCLUDES(mutex_) {
-    if (failure_log_.note(result)) wake();
+  void log_errors(const Request& request, const command::RequestResult& result) EXCLUDES(mutex_) {
+    if (failure_log_.note(result, request.encoded)) wake();
   }
   // Calls `then` with true once the request is settled, or with false if the spooler stops first.
   using OnSettled = UniqueFunction<void(bool)>;

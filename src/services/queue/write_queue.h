@@ -83,10 +83,10 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void when_safe(std::uint64_t number, Spooler::OnSettled then) {
     may_acknowledge(number) ? then(true) : spooler_->when_settled(number, std::move(then));
   }
-  // Whether clients should wait for their outcomes, so that failing requests stay with them. Dead
-  // letters are never dropped, and would fill the disk.
-  [[nodiscard]] bool are_dead_letters_full() const {
-    return spooler_ && spooler_->dead_letters().is_full();
+  // Whether this user's clients should wait for their outcomes, so that failing requests stay with
+  // them. Dead letters are never dropped, and would fill the disk.
+  [[nodiscard]] bool are_dead_letters_full_for(BytesView user) const {
+    return spooler_ && spooler_->dead_letters().is_full_for(user);
   }
   // Sets the waiter of a request that has none. Returns false if it is too late for that.
   bool add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) EXCLUDES(mutex_);

@@ -102,7 +102,7 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
   const StreamId stream{target_.raft_id().value(), epoch_};
   std::vector<FailedRequest> failures;
   for (std::size_t i = 0; i < completed.requests.size(); i++) {
-    spooler_->log_errors(completed.outcome.results[i]);
+    spooler_->log_errors(completed.requests[i], completed.outcome.results[i]);
     add_failure(failures, stream, completed.requests[i], completed.outcome.results[i]);
   }
   spooler_->completed(std::move(failures), pipeline_.completed_to());

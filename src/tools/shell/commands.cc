@@ -76,11 +76,12 @@ constexpr std::array kCommands{
     Command{".pager", ".pager [on|off|COMMAND]",
             "Show or set the program for results that do not fit the screen", show_or_set_pager},
     Command{".promote", ".promote NODEID", "Make a non-voting node a voter", promote_node},
-    Command{".queue", ".queue [NUMBER|ACTION]",
-            "Show the node's write queue, or the outcome of a queued write. Actions for dead "
-            "letters: failed [N], resend all, resend [--to] NUMBER [--force], discard [--to] "
-            "NUMBER. --node ID selects another node",
-            manage_queue},
+    Command{
+        ".queue", ".queue [NUMBER|ACTION]",
+        "Show the node's write queue, or the outcome of a queued write. Actions for dead "
+        "letters: failed [N], resend all, resend [--to] NUMBER [--force], discard [--to] "
+        "NUMBER. --node ID selects another node, and --user NAME and --table NAME select letters",
+        manage_queue},
     Command{".quit", ".quit", "Leave the shell", nullptr},
     Command{".read", ".read FILE", "Run the statements in a file", read_statements,
             /*is_relied_on=*/true},

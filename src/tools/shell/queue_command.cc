@@ -24,14 +24,19 @@ constexpr std::size_t kStatementsListed = 3;  // of each letter, on a terminal
 Status queue_usage() {
   return invalid(
       "usage: .queue [NUMBER], .queue failed [N], .queue resend all|[--to] NUMBER [--force], or "
-      ".queue discard [--to] NUMBER; each may end with --node ID");
+      ".queue discard [--to] NUMBER; each may have --node ID, and the last three --user NAME and "
+      "--table NAME");
 }
 
 // The queue that a command is about.
 struct QueueTarget {
   Session& session;
   std::string node_id = {};  // empty: the host in the prompt
+  // These select dead letters, unless they are empty.
+  std::string user = {};
+  std::string table = {};
 
+  [[nodiscard]] bool has_filter() const { return !user.empty() || !table.empty(); }
   [[nodiscard]] std::string name() const {
     return node_id.empty() ? session.node().host() : "node " + node_id;
   }
@@ -42,6 +47,9 @@ struct QueueTarget {
 Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, std::string rest) {
   Session& session = target.session;
   if (!target.node_id.empty()) rest += "&node=" + percent_encode(target.node_id);
+  const bool is_about_letters = rest.starts_with("/failed");
+  if (is_about_letters && !target.user.empty()) rest += "&user=" + percent_encode(target.user);
+  if (is_about_letters && !target.table.empty()) rest += "&table=" + percent_encode(target.table);
   const std::string& host = session.node().host();
   // A resend takes as long as its letters need. The node ends one that makes no progress.
   const auto limit =
@@ -49,7 +57,6 @@ Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, 
   Result<curl::Response> response =
       session.node().send_once({.method = method, .url = "db/queue" + rest}, limit);
   if (!response.ok()) return response.error().with_context("no complete response from " + host);
-  const bool is_about_letters = rest.starts_with("/failed");
   if (response->status == 401) {
     return invalid(
         fmt::format("unauthorized: this command needs the {}",
@@ -90,6 +97,7 @@ void append_as_json(Bytes& to, JsonView value) {
 std::string letter_text(JsonView letter, std::size_t statements_max) {
   std::string text =
       escaped_member(letter, "sequence_number") + "  " + escaped_member(letter, "time");
+  if (!letter["user"].is_missing()) text += "  from " + escaped_member(letter, "user");
   if (escaped_member(letter, "transaction") == "true") text += "  (transaction)";
   if (escaped_member(letter, "may_have_been_stored") == "true") text += "  (may have been stored)";
   if (escaped_member(letter, "depends_on_stored") == "true")
@@ -117,7 +125,9 @@ Status list_dead_letters(const QueueTarget& target, std::string_view argument) {
       ask_queue(target, "GET", fmt::format("/failed?limit={}", std::max(limit, limit + 1)));
   if (!response.ok()) return response.error();
   std::string_view lines = trimmed(response->body);
-  if (lines.empty()) session.say(target.name() + " has no dead letters\n");
+  if (lines.empty())
+    session.say(target.name() +
+                (target.has_filter() ? " has no such dead letters\n" : " has no dead letters\n"));
   // A script may save the letters before it discards them.
   const std::size_t statements_max =
       session.console().results_are_for_terminal() ? kStatementsListed : SIZE_MAX;
@@ -214,7 +224,7 @@ Status discard_dead_letters(const QueueTarget& target, std::string_view argument
   return {};
 }
 
-// One line for each error and table among a node's dead letters.
+// One line for each error, table and user among a node's dead letters.
 std::string summary_lines(const std::string& node_id, JsonView queue) {
   const std::string start = "  node " + terminal::printable_line(node_id);
   if (!queue["error"].is_missing())
@@ -226,9 +236,11 @@ std::string summary_lines(const std::string& node_id, JsonView queue) {
       fmt::format("{}: {} in all{}{}\n", start, letters, last.empty() ? "" : ", up to ", last);
   for (const JsonView each : queue["dead_letter_summary"].elements()) {
     const std::string table = escaped_member(each, "table");
+    const std::string user = escaped_member(each, "user");
     const std::uint64_t rows = count_of(each["rows"]);
-    text += fmt::format("    {} row{}{}{}: {}\n", rows, rows == 1 ? "" : "s",
-                        table.empty() ? "" : " of ", table, escaped_member(each, "error"));
+    text += fmt::format("    {} row{}{}{}{}{}: {}\n", rows, rows == 1 ? "" : "s",
+                        table.empty() ? "" : " of ", table, user.empty() ? "" : " from ", user,
+                        escaped_member(each, "error"));
   }
   return text;
 }
@@ -259,24 +271,54 @@ Status show_queue_state(const QueueTarget& target, const std::string& number) {
   return {};
 }
 
+// Moves the options that have a value into `target`, and returns the other words.
+Result<std::string> take_queue_options(std::string_view words, QueueTarget& target) {
+  std::string others;
+  while (const std::optional<std::string> word = take_word(words)) {
+    std::string* value = nullptr;
+    if (word == "--node") value = &target.node_id;
+    if (word == "--user") value = &target.user;
+    if (word == "--table") value = &target.table;
+    if (value == nullptr) {
+      others += as_word(*word) + " ";
+      continue;
+    }
+    if (!value->empty()) return queue_usage();
+    *value = take_word(words).value_or("");
+    if (value->empty()) return queue_usage();
+  }
+  return others;
+}
+
+// Release 0.7.0 ignores the filter, and would take all letters. It accepts an empty one, too.
+Status check_filter_is_known(const QueueTarget& target) {
+  if (!target.has_filter()) return {};
+  const Result<curl::Response> response = target.session.node().send_once(
+      {.method = "GET", .url = "db/queue/failed?limit=0&user="}, NodeClient::Limit::kTimeout);
+  if (!response.ok()) return response.error();
+  if (response->status != 200) return {};
+  return invalid("--user and --table need a newer release of rqlite++ on " +
+                 target.session.node().host());
+}
+
 }  // namespace
 
 Status manage_queue(Session& session, const std::string& argument) {
-  const std::string_view command = std::string_view(argument).substr(0, argument.find("--node"));
   QueueTarget target{session};
-  if (std::string_view option = std::string_view(argument).substr(command.size());
-      !option.empty()) {
-    if (take_word(option) != "--node") return queue_usage();
-    target.node_id = take_word(option).value_or("");
-    if (target.node_id.empty() || take_word(option)) return queue_usage();
-  }
-  std::string_view rest = command;
+  const Result<std::string> command = take_queue_options(argument, target);
+  if (!command.ok()) return command.error();
+  std::string_view rest = *command;
   const std::optional<std::string> verb = take_word(rest);
-  if (verb == "discard") return discard_dead_letters(target, rest);
-  if (verb != "failed" && verb != "resend")
-    return show_queue_state(target, std::string(trimmed(command)));
-  Status status = verb == "failed" ? list_dead_letters(target, trimmed(rest))
-                                   : resend_dead_letters(target, rest);
+  if (verb != "failed" && verb != "resend" && verb != "discard") {
+    if (target.has_filter()) return queue_usage();
+    return show_queue_state(target, std::string(trimmed(*command)));
+  }
+  Status status = check_filter_is_known(target);
+  if (verb == "discard") return status.ok() ? discard_dead_letters(target, rest) : status;
+  if (status.ok()) {
+    status = verb == "failed" ? list_dead_letters(target, trimmed(rest))
+                              : resend_dead_letters(target, rest);
+  }
   // The script may go on to discard the letters.
   if (!status.ok()) session.fail_script();
   return status;

@@ -147,7 +147,7 @@ TEST(DeadLetter, OtherLimitsLeaveItTheSameRequestForItsKey) {
   }
   const auto before =
       dedup::fingerprint_of(command::RequestReader(command::first_request(letter.encoded)));
-  replace_limits(letter, "new");
+  replace_limits(letter, {.name = "", .limits = "new"});
   const command::RequestReader after(command::first_request(letter.encoded));
   EXPECT_EQ(after.user().limits, "new");
   EXPECT_EQ(after.key(), "key");

@@ -25,6 +25,17 @@ class DeadLettersTest : public ::testing::Test {
     }
     ASSERT_TRUE(letters_->write().ok());
   }
+  // Adds letters of the user until the node leaves its failures with it, and returns their count.
+  int fill_as(const std::string& user, int count_max = 1000) {
+    int count = 0;
+    for (; count < count_max && !letters_->is_full_for(user); count++) {
+      letters_->add({{.stream = {1, 1},
+                      .number = ++last_number_,
+                      .encoded = encode_request(std::string(1000, 'x'), user)}});
+      EXPECT_TRUE(letters_->write().ok());
+    }
+    return count;
+  }
   std::vector<std::uint64_t> numbers(DeadLetters::Range range = {}) {
     std::vector<std::uint64_t> all;
     const auto take = [&all](const std::vector<DeadLetter>& some) {
@@ -53,6 +64,7 @@ class DeadLettersTest : public ::testing::Test {
   }
 
   std::uint64_t bytes_max_ = 40'000;
+  std::uint64_t last_number_ = 0;
   SimFileSystem files_;
   std::unique_ptr<DeadLetters> letters_;
 };
@@ -81,10 +93,48 @@ TEST_F(DeadLettersTest, LimitDropsNothing) {
   reopen();
   EXPECT_TRUE(letters_->is_full());
   EXPECT_EQ(numbers().size(), 200u);
-  EXPECT_EQ(letters_->summary().groups().begin()->second.rows, 200u);
+  EXPECT_EQ(letters_->summary().groups.begin()->second.rows, 200u);
   EXPECT_EQ(*letters_->remove({1, 190}), 190u);
   EXPECT_FALSE(letters_->is_full());
-  EXPECT_EQ(letters_->summary().groups().begin()->second.rows, 10u);
+  EXPECT_EQ(letters_->summary().groups.begin()->second.rows, 10u);
+}
+
+TEST_F(DeadLettersTest, OnlyTheUsersWhoHaveFilledThemFindThemFull) {
+  fill_as("healthy", 1);
+  fill_as("faulty");
+  reopen();
+  EXPECT_TRUE(letters_->is_full_for("faulty"));
+  EXPECT_FALSE(letters_->is_full_for("healthy"));
+  EXPECT_FALSE(letters_->is_full_for("new"));
+  EXPECT_EQ(*letters_->remove({}, {.user = "faulty"}), last_number_ - 1);
+  EXPECT_FALSE(letters_->is_full_for("faulty"));
+  EXPECT_THAT(numbers(), ElementsAre(1));
+  EXPECT_EQ(letters_->summary().last_number, 1u);
+}
+
+TEST_F(DeadLettersTest, TwoFaultyUsersDoNotOvertakeEachOtherUpToTheLimitForAll) {
+  while (fill_as("a", 1) + fill_as("b", 2) > 0) continue;
+  EXPECT_FALSE(letters_->is_full_for("healthy"));
+}
+
+TEST_F(DeadLettersTest, AtTwiceTheLimitTheyAreFullForAll) {
+  for (int user = 0; fill_as(std::to_string(user), 1) > 0;) user++;
+  EXPECT_GE(letters_->usage().bytes, 2 * bytes_max_);
+  EXPECT_LT(letters_->usage().bytes, 3 * bytes_max_);
+}
+
+TEST_F(DeadLettersTest, WithoutUsersTheyAreFullAtTheLimit) {
+  fill_as("");
+  EXPECT_TRUE(letters_->is_full());
+  ASSERT_TRUE(letters_->remove({last_number_, last_number_}).ok());
+  EXPECT_FALSE(letters_->is_full());
+}
+
+TEST_F(DeadLettersTest, ResentLetterOfAnotherUserDoesNotFailARemoval) {
+  fill_as("a", 1);
+  fill_as("b", 1);
+  letters_->note_resent(1);
+  EXPECT_EQ(*letters_->remove({}, {.user = "b"}), 1u);
 }
 
 TEST_F(DeadLettersTest, LimitOfZeroKeepsNoNewLetterAndIsNeverReached) {

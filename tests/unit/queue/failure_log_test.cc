@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "queue/queue_fixture.h"
+
 namespace rqlite::queue {
 namespace {
 
@@ -28,6 +30,16 @@ TEST(FailureLog, NamesEachErrorAtOnceAndThenCountsIt) {
               ElementsAre("3 more queued statements failed (see /db/queue): a"));
   EXPECT_THAT(failures.take_lines(*failures.due()), ElementsAre());
   EXPECT_EQ(failures.due(), std::nullopt);
+}
+
+TEST(FailureLog, NamesTheUsersWithTheMostFailures) {
+  FailureLog failures;
+  failures.note(with_errors({"a"}), encode_request("sql", "ann\n"));
+  for (const char* user : {"1", "2", "3", "4", "4"}) failures.count("b", user);
+  EXPECT_THAT(failures.take_lines({}),
+              ElementsAre(R"(1 queued statement of user "ann\n" failed (see /db/queue): a)",
+                          R"(5 queued statements of users "4", "1", "2" and others failed )"
+                          "(see /db/queue): b"));
 }
 
 TEST(FailureLog, BoundsItsLines) {

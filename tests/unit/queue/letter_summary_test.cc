@@ -17,7 +17,6 @@ TEST(LetterSummary, GroupsByErrorAndTable) {
   }
   EXPECT_EQ(summary.groups().size(), 2u);
   EXPECT_EQ(summary.groups().at({"e", "t"}).rows, 4u);
-  EXPECT_EQ(summary.last_number(), 6u);
   EXPECT_EQ(summary.groups().at({"e", ""}).letters, 2u);
 }
 
@@ -27,6 +26,31 @@ TEST(LetterSummary, CountsAllRowsInABoundedNumberOfGroups) {
     summary.add({.error = std::to_string(i), .encoded = encode_request("a")});
   EXPECT_EQ(summary.groups().size(), LetterSummary::kGroupsMax + 1);
   EXPECT_EQ(summary.groups().at({"other errors", ""}).rows, 200u);
+}
+
+TEST(LetterSummary, NamesTheUsersWithTheMostRowsAndKeepsTheErrorOfTheOthers) {
+  LetterSummary summary;
+  for (int i = 0; i < 1000; i++)
+    summary.add({.error = "e", .encoded = encode_request("DELETE FROM t", std::to_string(i))});
+  for (int i = 0; i < 5; i++)
+    summary.add({.error = "e", .encoded = encode_request("DELETE FROM t", "worst")});
+  const LetterSummary::Groups groups = summary.groups();
+  EXPECT_EQ(groups.size(), LetterSummary::kGroupsMax + 1);
+  EXPECT_EQ(groups.at({"e", "t", "worst"}).rows, 5u);
+  EXPECT_EQ(groups.at({"e", "t"}).rows, 901u);
+}
+
+TEST(LetterSummary, RemovedPartLeavesNoTrace) {
+  LetterSummary part;
+  part.add({.error = "e", .encoded = encode_request("a", "ann")});
+  LetterSummary sum;
+  sum.add(part);
+  sum.add(part);
+  sum.remove(part);
+  EXPECT_EQ(sum.groups().at({"e", "", "ann"}).letters, 1u);
+  sum.remove(part);
+  EXPECT_TRUE(sum.groups().empty());
+  EXPECT_FALSE(sum.holds_share("ann", 0));
 }
 
 }  // namespace

@@ -38,9 +38,13 @@ std::unique_ptr<Waiter> ToldRoomWaiter::accepted(std::uint64_t) {
 
 void ToldRoomWaiter::refused(const Status& why) { told_.add(name_ + " refused: " + why.text()); }
 
-Bytes encode_request(const std::string& name) {
+Bytes encode_request(const std::string& name, const std::string& user) {
   Bytes encoded;
-  command::RequestBuilder(encoded, {}).begin_statement(name);
+  {
+    command::RequestBuilder builder(encoded, {});
+    builder.set_user({user, {}});
+    builder.begin_statement(name);
+  }
   return encoded;
 }
 

@@ -56,7 +56,7 @@ class ToldRoomWaiter final : public AdmissionWaiter {
 };
 
 // A request with one statement, its name.
-Bytes encode_request(const std::string& name);
+Bytes encode_request(const std::string& name, const std::string& user = "");
 
 // The requests of a batch: each one's name; "-" for an empty one; or, in parentheses, the error of
 // one that must fail.

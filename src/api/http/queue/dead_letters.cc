@@ -21,6 +21,7 @@
 #include "common/base/text.h"
 #include "common/json/dates.h"
 #include "services/queue/resend.h"
+#include "services/requests/requests.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/replica/database.h"
@@ -36,8 +37,32 @@ constexpr std::chrono::minutes kRemoteResendTimeout{5};
 // The letters that a request is about.
 struct LetterSelection {
   queue::DeadLetters::Range range;
+  queue::LetterFilter filter;
   std::uint64_t limit = UINT64_MAX;
 };
+
+Result<queue::LetterFilter> filter_of(const net::Parameters& parameters) {
+  for (const std::string name : {"user", "table"}) {
+    // An unset variable in a script must not select all letters.
+    const std::vector<std::string_view> values = parameters.all(name);
+    if (values.size() > 1 || (values.size() == 1 && values.front().empty())) {
+      return invalid(name + " must be one name");
+    }
+  }
+  return queue::LetterFilter{std::string(parameters.text("user", "")),
+                             std::string(parameters.text("table", ""))};
+}
+
+bool is_for_all_nodes(const net::Request& request) {
+  return request.parameters.has("all") && !request.parameters.has("node");
+}
+
+// Release 0.7.0 ignores `user` and `table`, and would take all of its letters.
+Status may_ask_others(LocalNode& node, const queue::LetterFilter& filter) {
+  if (filter.selects_all()) return {};
+  return requests::has_level(node.member(), command::kEighthLevel)
+      .with_context("user and table cannot select the dead letters of other nodes yet");
+}
 
 Result<LetterSelection> select_letters(const net::Request& request) {
   const net::Parameters& parameters = request.parameters;
@@ -47,6 +72,16 @@ Result<LetterSelection> select_letters(const net::Request& request) {
     if (number) to = *number;
     return number ? Status() : invalid(name + " is not a number");
   };
+  // A mistyped selection would discard more than its sender wants.
+  if (const auto unknown = parameters.first_other_than(
+          {"all", "force", "from", "limit", "node", "pretty", "redirect", "retries",
+           "sequence_number", "table", "timeout", "timings", "to", "user"});
+      unknown && request.method == "DELETE") {
+    return invalid("nothing is removed: the parameter " + json_string(*unknown) + " is unknown");
+  }
+  Result<queue::LetterFilter> filter = filter_of(parameters);
+  if (!filter.ok()) return filter.error();
+  LetterSelection selection{.range = {}, .filter = *std::move(filter)};
   const bool is_one = parameters.has("sequence_number");
   if (is_one && (parameters.has("from") || parameters.has("to"))) {
     return invalid("sequence_number cannot be combined with from or to");
@@ -54,8 +89,8 @@ Result<LetterSelection> select_letters(const net::Request& request) {
   if (parameters.has("all")) {
     const bool selects =
         is_one || parameters.has("from") || parameters.has("to") || parameters.has("limit");
-    if (request.method == "POST" && !selects) return LetterSelection();
-    return invalid("all is only for POST, without another selection");
+    if (request.method == "POST" && !selects) return selection;
+    return invalid("all is only for POST, without another selection than user and table");
   }
   // A client must not remove letters that have arrived since it looked.
   if (request.method != "GET" && ((!is_one && !parameters.has("to")) || parameters.has("limit"))) {
@@ -63,7 +98,6 @@ Result<LetterSelection> select_letters(const net::Request& request) {
         "select dead letters with sequence_number=<number> or to=<number>, and no limit. POST also "
         "takes all");
   }
-  LetterSelection selection;
   RETURN_IF_ERROR(read(is_one ? "sequence_number" : "from", selection.range.first));
   RETURN_IF_ERROR(read(is_one ? "sequence_number" : "to", selection.range.last));
   RETURN_IF_ERROR(read("limit", selection.limit));
@@ -131,16 +165,18 @@ bool reads_back_as(Bytes json, BytesView statements) {
          command::RequestReader(command::first_request(parsed->encoded)).statements() == statements;
 }
 
-void list_letters(LocalNode& node, LetterSelection selection, net::Reply& reply) {
+void list_letters(LocalNode& node, LetterSelection selection, std::string_view reader,
+                  net::Reply& reply) {
   const std::unique_ptr<net::BodyStream> body =
       reply.begin(with_node(net::Response::bare(200, kNdjsonType), node));
   const std::string node_id = node.member().node_id();
   const Status status = node.queue()->dead_letters().read(
       selection.range, [&](const std::vector<queue::DeadLetter>& some) {
         for (const queue::DeadLetter& each : some) {
+          if (!selection.filter.selects_part_of(each)) continue;
           if (selection.limit-- == 0) return false;
           Bytes line;
-          append_json_line(line, each, node_id);
+          append_json_line(line, each, node_id, reader);
           if (!body->write(line)) return false;
         }
         return true;
@@ -150,8 +186,8 @@ void list_letters(LocalNode& node, LetterSelection selection, net::Reply& reply)
   warn("queue", "cannot list the dead letters: {}", status.text());
 }
 
-net::Response remove_letters(queue::DeadLetters& letters, queue::DeadLetters::Range range) {
-  const Result<std::uint64_t> removed = letters.remove(range);
+net::Response remove_letters(queue::DeadLetters& letters, const LetterSelection& selection) {
+  const Result<std::uint64_t> removed = letters.remove(selection.range, selection.filter);
   if (!removed.ok()) {
     const Status& why = removed.error();
     return net::Response::text(why.code() == Code::kInvalid ? 409 : 500, why.text());
@@ -185,16 +221,17 @@ Status add_resent(queue::Resent& sum, const Bytes& response) {
                                                          : Status();
 }
 
-void resend_letters(LocalNode& node, const net::Request& request, queue::DeadLetters::Range range,
+void resend_letters(LocalNode& node, const net::Request& request, const LetterSelection& selection,
                     const std::shared_ptr<net::Reply>& reply) {
   if (node.database().may_write().code() == Code::kNoLeader)
     return reply->send(leader_not_found(node.counters()));
   const queue::ResendOptions options{
-      .range = range,
+      .range = selection.range,
+      .filter = selection.filter,
       .forces = request.parameters.has("force"),
       .timeout = request.parameters.duration("timeout", kDefaultTimeout),
       .can_spread_keys = command::can_spread_keys(node.member().level()),
-      .present_limits = [&node](BytesView user) { return node.users().write_limits_of(user); }};
+      .present_user = [&node](BytesView name) { return command::User{"", node.users().write_limits_of(name)}; }};
   const auto respond = [&node, reply, own = queue::resend(*node.queue(), options, node.clock())](
                            const NodeResponses& others) {
     queue::Resent sum = own;
@@ -204,29 +241,35 @@ void resend_letters(LocalNode& node, const net::Request& request, queue::DeadLet
     }
     reply->send(with_node(resend_response(sum), node));
   };
-  if (!request.parameters.has("all") || request.parameters.has("node")) return respond({});
+  if (!is_for_all_nodes(request)) return respond({});
   // Release 0.4.0 does not know `all`.
-  const std::string query = fmt::format("to={}&timeout={}ns{}", UINT64_MAX, options.timeout.count(),
-                                        options.forces ? "&force" : "");
+  std::string query = fmt::format("to={}&timeout={}ns{}", UINT64_MAX, options.timeout.count(),
+                                  options.forces ? "&force" : "");
+  if (!options.filter.user.empty()) query += "&user=" + percent_encode(options.filter.user);
+  if (!options.filter.table.empty()) query += "&table=" + percent_encode(options.filter.table);
   ask_other_nodes(node, request, query, kRemoteResendTimeout, respond);
 }
 
 }  // namespace
 
-void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::string_view node_id) {
-  const BytesView request = command::first_request(letter.encoded);
-  const command::RequestReader reader(request);
+void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::string_view node_id,
+                      std::string_view reader) {
+  const BytesView encoded = command::first_request(letter.encoded);
+  const command::RequestReader request(encoded);
   JsonMembers json;
   json.add_json("sequence_number", std::to_string(letter.number));
   json.add("node", node_id);
   json.add("time", json::date_of_time(WallTime(std::chrono::milliseconds(letter.accepted_ms))));
-  json.add_unless_empty("user", std::string(reader.user().name));
+  json.add_unless_empty("user", request.user().name);
   json.add("error", letter.error);
-  if (reader.flags().transaction) json.add_json("transaction", "true");
+  if (request.flags().transaction) json.add_json("transaction", "true");
   if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");
   if (letter.depends_on_stored) json.add_json("depends_on_stored", "true");
-  const Bytes statements = statements_json(request);
-  if (reader.flags().spreads_keys || !reads_back_as(statements, reader.statements()))
+  const Bytes statements = statements_json(encoded);
+  // A trigger or a default may store current_user().
+  const bool is_of_other_user = !request.user().name.empty() && request.user().name != reader;
+  if (is_of_other_user || request.flags().spreads_keys ||
+      !reads_back_as(statements, request.statements()))
     json.add_json("inexact", "true");
   json.add_json("statements", statements);
   to.append(json.to_json()).append("\n");
@@ -236,27 +279,33 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
   const Result<LetterSelection> selection = select_letters(request);
   if (!selection.ok()) return reply->send(net::Response::text(400, selection.error().text()));
   if (!node.is_open()) return reply->send(not_open_yet());
-  const LetterSelection selected = *selection;
+  const LetterSelection& selected = *selection;
   const Result<std::optional<std::string>> owner =
       owner_of_letters(node, request, selected.range.last);
   if (!owner.ok())
     return reply->send(with_node(net::Response::text(409, owner.error().text()), node));
+  const bool asks_others =
+      *owner || (is_for_all_nodes(request) && node.member().membership().entries().size() > 1);
+  if (const Status may = asks_others ? may_ask_others(node, selected.filter) : Status();
+      !may.ok()) {
+    return reply->send(retry_later(may.text()));
+  }
   if (*owner) {
     const Nanos timeout = request.method == "POST" ? kRemoteResendTimeout : kDefaultTimeout;
     return forward_to_node(node, **owner, std::move(request), timeout, std::move(reply),
                            node_not_reached);
   }
   if (request.method == "GET") {
-    node.letter_lister().post([&node, selected, reply] { list_letters(node, selected, *reply); });
+    node.letter_lister().post([&node, selected, reader = node.users().sender_of(request).name,
+                               reply] { list_letters(node, selected, reader, *reply); });
   } else if (request.method == "DELETE") {
     node.letter_changer().post([&node, selected, reply] {
-      reply->send(with_node(remove_letters(node.queue()->dead_letters(), selected.range), node));
+      reply->send(with_node(remove_letters(node.queue()->dead_letters(), selected), node));
     });
   } else if (!refuses_write(node, *reply)) {
-    node.letter_changer().post(
-        [&node, kept = make_pending(node, std::move(request), reply), selected, reply] {
-          resend_letters(node, kept->request(), selected.range, reply);
-        });
+    node.letter_changer().post([&node, kept = make_pending(node, std::move(request), reply),
+                                selected,
+                                reply] { resend_letters(node, kept->request(), selected, reply); });
   }
 }
 

@@ -15,6 +15,8 @@ namespace rqlite::http {
 void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
 
 // Appends the letter as one line of JSON, whose `statements` are a body for /db/execute.
-void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::string_view node_id);
+// `reader` is the name of the user who gets the line, and who would send that body.
+void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::string_view node_id,
+                      std::string_view reader = {});
 
 }  // namespace rqlite::http

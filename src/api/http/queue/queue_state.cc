@@ -152,12 +152,13 @@ JsonTree last_failures(const std::vector<dedup::QueueSessions::FailedRequest>& f
   return JsonTree::array(std::move(list));
 }
 
-JsonTree dead_letter_summary(const queue::LetterSummary& summary) {
+JsonTree dead_letter_summary(const queue::LetterSummary::Groups& groups) {
   std::vector<JsonTree> list;
-  for (const auto& [cause, count] : summary.groups()) {
+  for (const auto& [cause, count] : groups) {
     JsonTree& group = list.emplace_back(JsonTree::record());
     group["error"] = cause.error;
     group["table"] = cause.table;
+    if (!cause.user.empty()) group["user"] = cause.user;
     group["rows"] = count.rows;
     group["dead_letters"] = count.letters;
   }
@@ -176,11 +177,11 @@ Bytes own_queue_json(LocalNode& node) {
   const auto failures = node.database().last_failures(node.member().node_id(), kLastFailures);
   if (!failures.empty()) tree["last_failures"] = last_failures(failures);
   tree["node"] = node.member().node_id();
-  if (const queue::LetterSummary summary = queue.dead_letters().summary();
-      !summary.groups().empty()) {
-    tree["dead_letter_summary"] = dead_letter_summary(summary);
+  if (const queue::DeadLetters::Summary summary = queue.dead_letters().summary();
+      !summary.groups.empty()) {
+    tree["dead_letter_summary"] = dead_letter_summary(summary.groups);
     // JavaScript would round a number.
-    tree["last_dead_letter"] = std::to_string(summary.last_number());
+    tree["last_dead_letter"] = std::to_string(summary.last_number);
   }
   return tree.to_json();
 }

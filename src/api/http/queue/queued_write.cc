@@ -33,13 +33,13 @@ struct QueuedOutcome {
 class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
  public:
   QueuedWrite(LocalNode& node, const RequestOptions& options, const net::Parameters& parameters,
-              ClientReads reads, std::shared_ptr<net::Reply> reply)
+              ClientReads reads, bool are_letters_full, std::shared_ptr<net::Reply> reply)
       : node_(node),
         queue_(*node.queue()),
         options_(options),
         client_{reads, parameters.has("wait")},
         reply_(std::move(reply)),
-        are_letters_full_(queue_.are_dead_letters_full()),
+        are_letters_full_(are_letters_full),
         all_results_(parameters.has("results")),
         timeout_(parameters.duration("timeout", kDefaultTimeout)) {}
 
@@ -69,7 +69,7 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
   const RequestOptions options_;
   const QueuedClient client_;
   const std::shared_ptr<net::Reply> reply_;
-  const bool are_letters_full_;  // when the request arrived
+  const bool are_letters_full_;  // for its user, when the request arrived
   const bool all_results_;       // also when nothing failed
   const Nanos timeout_;
 
@@ -306,8 +306,10 @@ void queue_request(LocalNode& node, const net::Parameters& parameters,
                    const RequestOptions& options, Bytes encoded, ClientReads client_reads,
                    std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());
-  const auto write =
-      std::make_shared<QueuedWrite>(node, options, parameters, client_reads, std::move(reply));
+  const BytesView user = command::RequestReader(command::first_request(encoded)).user().name;
+  const auto write = std::make_shared<QueuedWrite>(node, options, parameters, client_reads,
+                                                   node.queue()->are_dead_letters_full_for(user),
+                                                   std::move(reply));
   if (parameters.has("noleader") || node.options().queues_without_leader) {
     return write->push(std::move(encoded));
   }

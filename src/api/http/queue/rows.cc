@@ -67,7 +67,7 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
   options.flags.transaction |= node.options().queue_requests_are_atomic;
   const command::User sender = node.users().sender_of(request);
   // An agent can only repeat its whole batch. But `transaction` is part of what a key stands for.
-  if (node.queue()->are_dead_letters_full() &&
+  if (node.queue()->are_dead_letters_full_for(sender.name) &&
       request.headers->values("Idempotency-Key").empty()) {
     queue::impose_transaction(options.flags, node.member().level());
   }

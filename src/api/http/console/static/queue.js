@@ -62,13 +62,13 @@ function letterRow(letter) {
 // `queues` has pairs of a node's id and its state.
 function showSummary(queues) {
   const rows = queues.flatMap(([node, queue]) => (queue.dead_letter_summary ?? []).map(
-    (each) => [node, each.table, each.rows, each.error]));
+    (each) => [node, each.user ?? "", each.table, each.rows, each.error]));
   const warnings = queues.flatMap(([node, queue]) =>
     queue.error ? [`Node ${node} does not respond: ${queue.error}`] :
       queue.dead_letters_full ? [`The dead letters of node ${node} are full: it refuses failing requests.`] : []);
   byId("letter-summary").replaceChildren(...warnings.map((text) => element("p", {class: "error"}, text)));
   if (!rows.length) return;
-  byId("letter-summary").append(table(["Node", "Table", "Rows", "Error"], rows, "Dead letters by error"),
+  byId("letter-summary").append(table(["Node", "User", "Table", "Rows", "Error"], rows, "Dead letters by error"),
                                 element("p", {}, action("Resend all", resendAll)));
 }
 

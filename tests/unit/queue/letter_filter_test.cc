@@ -1,0 +1,31 @@
+#include "services/queue/letter_filter.h"
+
+#include <gtest/gtest.h>
+
+#include "queue/queue_fixture.h"
+
+namespace rqlite::queue {
+namespace {
+
+DeadLetter letter_of_ann(const char* sql) {
+  return {.error = "e", .encoded = encode_request(sql, "ann")};
+}
+
+TEST(LetterFilter, NeedsBothTheUserAndTheTable) {
+  const DeadLetter letter = letter_of_ann(R"(INSERT INTO "Logs" VALUES(1))");
+  for (const LetterFilter& filter : {LetterFilter(), {"ann", ""}, {"", "logs"}, {"ann", "LOGS"}})
+    EXPECT_TRUE(filter.selects_whole(letter)) << filter.user << filter.table;
+  for (const LetterFilter& filter : {LetterFilter{"Ann", ""}, {"bob", "logs"}, {"ann", "log"}})
+    EXPECT_FALSE(filter.selects_part_of(letter)) << filter.user << filter.table;
+}
+
+TEST(LetterFilter, TableSelectsOnlyAPartOfALetterThatDoesMore) {
+  const LetterFilter filter{.table = "t"};
+  for (const char* sql : {"DELETE FROM t; DELETE FROM u", "CREATE TABLE u(a); DELETE FROM t"}) {
+    EXPECT_TRUE(filter.selects_part_of(letter_of_ann(sql))) << sql;
+    EXPECT_FALSE(filter.selects_whole(letter_of_ann(sql))) << sql;
+  }
+}
+
+}  // namespace
+}  // namespace rqlite::queue
