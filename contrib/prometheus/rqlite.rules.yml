@@ -193,6 +193,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The scheduled job {{ $labels.name }} of {{ $labels.job }} fails, does not run, or does not end"
+      - alert: RqliteReloadFailed
+        expr: rqlite_file_reload_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused the new file of -{{ $labels.flag }}, and keeps the old one"
       - alert: RqliteCertificateExpires
         expr: >-
           rqlite_http_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

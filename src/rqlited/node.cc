@@ -203,11 +203,18 @@ Status Node::read_peers() {
 }
 
 Status Node::open_api() {
-  if (!options_.auth.empty()) users_file_.emplace(options_.auth, posix_file_system(), clock_);
+  const bool takes_tokens = !options_.auth_jwt_key_file.empty();
+  if (!options_.auth.empty()) {
+    users_file_.emplace(options_.auth, takes_tokens && !options_.auth_jwt_require_user,
+                        posix_file_system(), clock_, reload_states_);
+  }
   Result<UsersFile::Shared> credentials = users_file_ ? users_file_->open() : UsersFile::Shared();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
-  if (!options_.auth_jwt_key_file.empty()) {
-    token_keys_file_.emplace(options_.auth_jwt_key_file, posix_file_system(), clock_);
+  if (takes_tokens) {
+    token_keys_file_.emplace(
+        options_.auth_jwt_key_file,
+        auth::TokenVerifier::Options{.requires_subject = options_.auth_jwt_require_user},
+        posix_file_system(), clock_, reload_states_);
   }
   Result<TokenKeysFile::Shared> tokens =
       token_keys_file_ ? token_keys_file_->open() : TokenKeysFile::Shared();
@@ -247,6 +254,7 @@ monitoring::Components Node::monitored() const {
   components.add(&changes_);
   components.add(&history_);
   components.add(&jobs_);
+  components.add(&reload_states_);
   components.add(&exported_);
   return components;
 }

@@ -169,6 +169,7 @@ class Node final : private Drain::Node {
   Teardown teardown_;
   OpenFiles shares_;
   Profiles profiles_{clock_};
+  ReloadStates reload_states_;
   std::optional<UsersFile> users_file_;
   std::optional<TokenKeysFile> token_keys_file_;
   std::optional<snapshot::DirectoryLock> lock_;  // until the store takes it
@@ -205,7 +206,7 @@ class Node final : private Drain::Node {
       restore_context(options_, clock_, connection_, start_stop_.get_token())};
   const monitoring::Backups monitored_backups_{restore_, clock_};
   ExportedMetrics exported_{options_, clock_};
-  ScheduledJobs jobs_{options_.jobs, options_.vacuum_into_dir, clock_};
+  ScheduledJobs jobs_{options_.jobs, options_.vacuum_into_dir, clock_, reload_states_};
   SecondCluster second_cluster_;
 };
 

@@ -25,11 +25,12 @@ std::string time_or_nothing(std::optional<WallTime> time) {
 
 }  // namespace
 
-ScheduledJobs::ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock)
+ScheduledJobs::ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock,
+                             ReloadStates& states)
     : runner_(clock) {
   if (path.empty()) return;
-  file_.emplace("list of jobs", std::bind_front(parse_jobs_file, copies), path, posix_file_system(),
-                clock);
+  file_.emplace(ReloadedKind{"list of jobs", "jobs"}, std::bind_front(parse_jobs_file, copies),
+                path, posix_file_system(), clock, states);
 }
 
 Status ScheduledJobs::open() {

@@ -17,8 +17,9 @@ using JobsFile = ReloadedFile<std::vector<jobs::Job>>;
 // Threads: the main thread, except that add_to() may run on any.
 class ScheduledJobs {
  public:
-  // `copies` is -vacuum-into-dir. `clock` must outlive it.
-  ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock);
+  // `copies` is -vacuum-into-dir. `clock` and `states` must outlive it.
+  ScheduledJobs(const std::string& path, const std::string& copies, const Clock& clock,
+                ReloadStates& states);
 
   // Fails if the file is invalid.
   Status open();

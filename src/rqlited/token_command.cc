@@ -70,6 +70,7 @@ Result<std::string> make_token(const TokenOptions& options, bool has_user, WallT
   const seconds expires =
       std::chrono::ceil<seconds>(now.time_since_epoch()) + std::chrono::ceil<seconds>(lifetime);
   auth::Claims claims{.reads_only = options.reads_only, .expires = expires.count()};
+  claims.issued = std::chrono::floor<seconds>(now.time_since_epoch()).count();
   if (has_user) claims.subject = options.user;
   const std::string token = auth::issue_token(claims, *key);
   if (token.size() > auth::kTokenBytesMax) return invalid("-user is too long");
@@ -86,7 +87,7 @@ int run_token_command(const std::vector<std::string>& arguments, const Clock& cl
   flags.add("key", &options.key, "PEM file with the Ed25519 private key");
   if (action != "keygen") {
     flags.add("user", &options.user,
-              "User of the -auth file whose permissions the token has. If not set, any SQL");
+              "User whose permissions in the -auth file the token has. If not set, any SQL");
     flags.add("read-only", &options.reads_only, "The token cannot change anything");
     flags.add("expires-in", &options.lifetime, "Time until the token expires, such as 8h or 30d");
   }

@@ -1,40 +1,71 @@
 #include "rqlited/users_file.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <functional>
 #include <vector>
 
 namespace rqlite::rqlited {
 namespace {
 
-Result<UsersFile::Shared> parse_users(const std::string& path, const Bytes& text) {
-  std::vector<std::string> warnings;
-  const Result<std::vector<auth::UserEntry>> entries =
-      auth::parse_credentials_file(text, &warnings);
-  if (!entries.ok()) return entries.error();
-  for (const std::string& warning : warnings) warn("rqlited", "{}: {}", path, warning);
-  for (const auth::UserEntry& entry : *entries) {
+// Enough for 300,000 users with hashed passwords.
+constexpr ReloadedKind kUsersKind{"credential store", "auth", 64 << 20};
+constexpr ReloadedKind kTokenKeysKind{"token key set", "auth-jwt-key-file"};
+// A generated file has the same mistake in each of its entries.
+constexpr std::size_t kEntryWarningsMax = 100;
+
+void warn_of_entries(const std::string& path, const std::vector<auth::UserEntry>& entries) {
+  std::size_t count = 0;
+  for (const auth::UserEntry& entry : entries) {
     for (const std::string& name : entry.unknown_permissions) {
+      if (++count > kEntryWarningsMax) continue;
       warn("rqlited", "{} gives \"{}\" the unknown permission \"{}\", which is ignored", path,
            entry.user, name);
     }
     for (const std::string& warning : entry.warnings) {
+      if (++count > kEntryWarningsMax) continue;
       warn("rqlited", "{}, user \"{}\": {}", path, entry.user, warning);
     }
   }
+  if (count > kEntryWarningsMax) {
+    warn("rqlited", "{}: {} more warnings are left out", path, count - kEntryWarningsMax);
+  }
+}
+
+Result<UsersFile::Shared> parse_users(bool admits_unnamed_tokens, const std::string& path,
+                                      const Bytes& text) {
+  std::vector<std::string> warnings;
+  const Result<std::vector<auth::UserEntry>> entries =
+      auth::parse_credentials_file(text, &warnings);
+  if (!entries.ok()) return entries.error();
+  const auto is_limited = [](const auth::UserEntry& entry) { return !entry.limits.empty(); };
+  if (admits_unnamed_tokens && std::ranges::any_of(*entries, is_limited)) {
+    warnings.emplace_back(
+        "it has limited users, but a token that names no user may run any SQL: set "
+        "-auth-jwt-require-user");
+  }
+  for (const std::string& warning : warnings) warn("rqlited", "{}: {}", path, warning);
+  warn_of_entries(path, *entries);
   return std::make_shared<const auth::Credentials>(*entries);
 }
 
-Result<TokenKeysFile::Shared> parse_token_keys(const std::string& path, const Bytes& text) {
+Result<TokenKeysFile::Shared> parse_token_keys(auth::TokenVerifier::Options options,
+                                               const std::string& path, const Bytes& text) {
   Result<std::vector<auth::PublicKey>> keys = auth::PublicKey::parse_all(text);
   if (!keys.ok()) return keys.error().with_context(path);
-  return std::make_shared<const auth::TokenVerifier>(*std::move(keys));
+  return std::make_shared<const auth::TokenVerifier>(*std::move(keys), options);
 }
 
 }  // namespace
 
-UsersFile::UsersFile(const std::string& path, FileSystem& files, const Clock& clock)
-    : ReloadedFile("credential store", parse_users, path, files, clock) {}
+UsersFile::UsersFile(const std::string& path, bool admits_unnamed_tokens, FileSystem& files,
+                     const Clock& clock, ReloadStates& states)
+    : ReloadedFile(kUsersKind, std::bind_front(parse_users, admits_unnamed_tokens), path, files,
+                   clock, states) {}
 
-TokenKeysFile::TokenKeysFile(const std::string& path, FileSystem& files, const Clock& clock)
-    : ReloadedFile("token key set", parse_token_keys, path, files, clock) {}
+TokenKeysFile::TokenKeysFile(const std::string& path, auth::TokenVerifier::Options options,
+                             FileSystem& files, const Clock& clock, ReloadStates& states)
+    : ReloadedFile(kTokenKeysKind, std::bind_front(parse_token_keys, options), path, files, clock,
+                   states) {}
 
 }  // namespace rqlite::rqlited

@@ -8,16 +8,19 @@
 
 namespace rqlite::rqlited {
 
-// The credentials file of -auth. Logs a warning for each unknown permission.
+// The credentials file of -auth. Logs a warning for each likely mistake.
 class UsersFile : public ReloadedFile<auth::Credentials> {
  public:
-  UsersFile(const std::string& path, FileSystem& files, const Clock& clock);
+  // `admits_unnamed_tokens`: the node has keys, and runs without -auth-jwt-require-user.
+  UsersFile(const std::string& path, bool admits_unnamed_tokens, FileSystem& files,
+            const Clock& clock, ReloadStates& states);
 };
 
 // The public keys of -auth-jwt-key-file.
 class TokenKeysFile : public ReloadedFile<auth::TokenVerifier> {
  public:
-  TokenKeysFile(const std::string& path, FileSystem& files, const Clock& clock);
+  TokenKeysFile(const std::string& path, auth::TokenVerifier::Options options, FileSystem& files,
+                const Clock& clock, ReloadStates& states);
 };
 
 }  // namespace rqlite::rqlited

@@ -8,7 +8,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace auth = rqlite::auth;
   static const auth::PrivateKey kKey = auth::PrivateKey::generate();
-  static const auth::TokenVerifier kVerifier(*auth::PublicKey::parse_all(kKey.public_pem()));
+  static const auth::TokenVerifier kVerifier(*auth::PublicKey::parse_all(kKey.public_pem()), {});
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   const auth::TokenOutcome forged = kVerifier.verify(text, {});
   CHECK(!forged.claims && !forged.refusal.empty());

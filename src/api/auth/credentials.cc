@@ -1,6 +1,7 @@
 #include "api/auth/credentials.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "api/auth/bcrypt.h"
@@ -29,14 +30,17 @@ const KeyedDigest& digest_of_process() {
 Credentials::Credentials(const std::vector<UserEntry>& entries)
     : digest_(digest_of_process()), nobody_(digest_.of(Login())) {
   for (const UserEntry& entry : entries) {
-    if (entry.user != "*") continue;
-    everybody_ = entry.permissions;
-    limits_of_everybody_ = entry.limits;
+    if (entry.user == "*") everybody_ = entry;
   }
-  anonymous_ = make_user("", {}, {});
-  without_subject_ = make_user("", kSql, {});
+  anonymous_ = make_user({.user = "", .password = {}, .permissions = {}});
+  without_subject_ = make_user({.user = "", .password = {}, .permissions = kSql});
   for (const UserEntry& entry : entries) {
-    User user = make_user(entry.user, entry.permissions, entry.limits);
+    if (entry.is_pattern) patterns_.set(entry.prefix(), make_user(entry));
+  }
+  for (const UserEntry& entry : entries) {
+    if (entry.is_pattern) continue;
+    User user = make_user(entry);
+    user.is_shut_out = !entry.names_permissions && patterns_.find(entry.user) != nullptr;
     std::size_t in_clear = 0;
     for (const std::optional<std::string>& password : {entry.password, entry.second_password}) {
       if (password && bcrypt_cost(*password) != 0) {
@@ -46,8 +50,6 @@ Credentials::Credentials(const std::vector<UserEntry>& entries)
       }
     }
     users_.insert_or_assign(entry.user, std::move(user));
-    time_limits_.erase(entry.user);
-    if (!entry.limits.empty()) time_limits_.emplace(entry.user, entry.time_limit);
   }
 
   int cost = 0;
@@ -66,25 +68,26 @@ void Credentials::inherit_verified(const Credentials& earlier) const {
     known = earlier.accepted_;
   }
   const MutexLock lock(mutex_);
-  for (const auto& [name, user] : users_) {
-    const User* const before = earlier.find(name);
-    for (std::size_t i = 0; before != nullptr && i < before->hashes.size(); i++) {
-      const auto verified = known.find({before, i});
-      const auto same = std::ranges::find(user.hashes, before->hashes[i]);
-      if (verified == known.end() || same == user.hashes.end()) continue;
-      accepted_[{&user, static_cast<std::size_t>(same - user.hashes.begin())}] = verified->second;
-    }
+  for (const auto& [whose, login] : known) {
+    const auto& [before, index] = whose;
+    const User* const user = find(before->unlimited->name);
+    if (user == nullptr) continue;
+    const auto same = std::ranges::find(user->hashes, before->hashes[index]);
+    if (same == user->hashes.end()) continue;
+    accepted_[{user, static_cast<std::size_t>(same - user->hashes.begin())}] = login;
   }
 }
 
-Credentials::User Credentials::make_user(const std::string& name, Permissions permissions,
-                                         const Bytes& limits) const {
-  User user{.permissions = permissions, .digests = {nobody_, nobody_}};
-  user.permissions |= everybody_;
+Credentials::User Credentials::make_user(const UserEntry& entry) const {
+  User user{.permissions = entry.permissions,
+            .digests = {nobody_, nobody_},
+            .tokens_issued_after = entry.tokens_issued_after};
+  user.permissions |= everybody_.permissions;
   const bool may_write = Permissions{Permission::kExecute}.without(user.permissions).empty();
-  user.unlimited = std::make_shared<const Identity>(Identity{name, {}, may_write});
-  if (const Bytes& own = limits.empty() ? limits_of_everybody_ : limits; !own.empty()) {
-    user.limited = std::make_shared<const Identity>(Identity{name, own, /*may_write=*/true});
+  user.unlimited = std::make_shared<const Identity>(Identity{entry.user, {}, may_write});
+  if (const UserEntry& own = entry.limits.empty() ? everybody_ : entry; !own.limits.empty()) {
+    user.limited = std::make_shared<const Identity>(Identity{
+        .name = entry.user, .limits = own.limits, .may_write = true, .time_limit = own.time_limit});
   }
   return user;
 }
@@ -107,7 +110,7 @@ Decision Credentials::check(const std::optional<Login>& login, Needs needs) cons
   // Only the name would be gained, which is worth a hash only for SQL: current_user() returns it,
   // and idempotency keys belong to it, so it must be the same on every node.
   const bool runs_sql = needs.permissions.without(kSql) != needs.permissions;
-  if (!runs_sql && needs.permissions.without(everybody_).empty()) {
+  if (!runs_sql && needs.permissions.without(everybody_.permissions).empty()) {
     return decide(anonymous_, needs);
   }
   return {Verdict::kNeedsHashing};
@@ -124,14 +127,23 @@ Decision Credentials::verify(const std::optional<Login>& login, Needs needs) con
 
 Decision Credentials::check_token(const Claims& claims, Needs needs) const {
   const User* user = &without_subject_;
-  if (claims.subject) user = claims.subject == "*" ? nullptr : find(*claims.subject);
+  if (claims.subject) user = claims.subject == "*" ? nullptr : find_or_match(*claims.subject);
   if (user == nullptr) return {.why = "the token's subject is not a user"};
+  if (user->is_shut_out) return {.why = "the token's user has no permissions"};
+  if (user->tokens_issued_after) {
+    if (!claims.issued) return {.why = R"(this user's tokens need the claim "iat", in seconds)"};
+    const auto first = std::chrono::ceil<std::chrono::seconds>(*user->tokens_issued_after);
+    if (*claims.issued < first.time_since_epoch().count()) {
+      return {.why = "the token was issued before its user's tokens_issued_after"};
+    }
+  }
   if (claims.reads_only && needs.permissions.without(kChanging) != needs.permissions) {
     return {.why = "the token is read-only"};
   }
   const Decision decision = decide(*user, needs);
   if (!decision.is_allowed()) return {.why = "the token lacks the permission"};
   Identity identity = *decision.identity;
+  identity.name = claims.subject.value_or("");
   identity.may_write = identity.may_write && !claims.reads_only;
   // No login has the empty user, so no password leads to the same fingerprint.
   identity.token_fingerprint =
@@ -139,21 +151,29 @@ Decision Credentials::check_token(const Claims& claims, Needs needs) const {
   return allowed_as(std::make_shared<const Identity>(std::move(identity)));
 }
 
-Bytes Credentials::write_limits_of(std::string_view name) const {
-  const User* user = name.empty() ? &anonymous_ : find(name);
+Identity Credentials::writer_named(std::string_view name) const {
+  const User* user = name.empty() ? &anonymous_ : find_or_match(name);
   if (user == nullptr) return {};
   const Decision decision = decide(*user, or_limited({Permission::kExecute}));
   if (!decision.is_allowed()) return {};
-  if (decision.identity->is_limited()) return decision.identity->limits;
+  Identity writer = *decision.identity;
+  writer.name = name;
+  if (writer.is_limited()) return writer;
   using enum sqlite::Right;
-  return sqlite::UserLimits::encode(
+  writer.limits = sqlite::UserLimits::encode(
       {{std::string(sqlite::UserLimits::kAllTables), {kRead, kInsert, kUpdate, kDelete}}});
+  return writer;
 }
 
 Nanos Credentials::time_limit_of(std::string_view name) const {
-  auto found = time_limits_.find(name);
-  if (found == time_limits_.end()) found = time_limits_.find("*");
-  return found == time_limits_.end() ? Nanos(0) : found->second;
+  const User* user = find_or_match(name);
+  const std::shared_ptr<const Identity>& limited = (user == nullptr ? anonymous_ : *user).limited;
+  return limited ? limited->time_limit : Nanos(0);
+}
+
+const Credentials::User* Credentials::find_or_match(std::string_view name) const {
+  const User* own = find(name);
+  return own != nullptr ? own : patterns_.find(name);
 }
 
 const Credentials::User* Credentials::find(std::string_view name) const {

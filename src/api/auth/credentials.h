@@ -15,6 +15,7 @@
 #include "api/auth/keyed_digest.h"
 #include "api/auth/login.h"
 #include "api/auth/permissions.h"
+#include "api/auth/prefix_map.h"
 #include "api/auth/token.h"
 #include "common/base/mutex.h"
 
@@ -25,6 +26,9 @@ namespace rqlite::auth {
 // Each permission that a request needs must be granted to the user *, or to the user that the login
 // names with a right password, or a token as its subject. Where the request admits it, a user who
 // lacks kQuery or kExecute runs with its own limits, or else with those of the user *, if any.
+//
+// A token whose subject has no entry of its own gets that of the longest matching pattern, and
+// keeps its name. Patterns are never for passwords.
 //
 // The file may hold a password as a bcrypt hash, which takes tens of milliseconds to check. So
 // check() answers from what is known, and verify(), which may block, computes the hash. Results are
@@ -63,10 +67,9 @@ class Credentials {
       EXCLUDES(mutex_);
   // For the claims of a valid token. One without a subject has kQuery and kExecute.
   [[nodiscard]] Decision check_token(const Claims& claims, Needs needs) const;
-  // What this user may write, as an encoded sqlite::UserLimits, even if the user is not limited.
-  // The empty name stands for clients without credentials. Empty if the user is unknown or may not
-  // write.
-  [[nodiscard]] Bytes write_limits_of(std::string_view name) const;
+  // The limits under which this user may write now, even if the user is not limited. The empty name
+  // stands for clients without credentials. Without limits if the user is unknown or may not write.
+  [[nodiscard]] Identity writer_named(std::string_view name) const;
   // How long a write may run that this user has sent with limits; 0: no limit.
   [[nodiscard]] Nanos time_limit_of(std::string_view name) const;
 
@@ -79,13 +82,19 @@ class Credentials {
     std::array<Digest, 2> digests = {};  // of the logins with clear-text passwords, then nobody_
     std::shared_ptr<const Identity> unlimited = nullptr;  // where `permissions` suffice
     std::shared_ptr<const Identity> limited = nullptr;    // null: it has no limits to run with
+    std::optional<WallTime> tokens_issued_after = {};
+    // Its entry has no permissions, and takes the name away from a pattern. So its tokens do not
+    // even get those of the user *.
+    bool is_shut_out = false;
   };
   enum class Password { kRight, kWrong, kNotKnown };
 
   // A user without passwords.
-  [[nodiscard]] User make_user(const std::string& name, Permissions permissions,
-                               const Bytes& limits) const;
+  [[nodiscard]] User make_user(const UserEntry& entry) const;
+  // Only by an entry of its own.
   [[nodiscard]] const User* find(std::string_view name) const;
+  // Also by a pattern, whose identities have the pattern's text as their name.
+  [[nodiscard]] const User* find_or_match(std::string_view name) const;
   static Decision decide(const User& user, Needs needs);
   // What is known about the password of the login with this digest. `user` is null if unknown.
   [[nodiscard]] Password judge(const User* user, const Digest& digest) const EXCLUDES(mutex_);
@@ -96,11 +105,10 @@ class Credentials {
   const KeyedDigest& digest_;  // the same for all objects, so that their digests are comparable
   const Digest nobody_;        // of a login that no client can send
   std::map<std::string, User, std::less<>> users_;
-  Permissions everybody_;  // what the user * holds
-  Bytes limits_of_everybody_;
-  std::map<std::string, Nanos, std::less<>> time_limits_;  // of the users with limits of their own
-  User anonymous_;                                         // a client without a right password
-  User without_subject_;                                   // a client whose token names no user
+  PrefixMap<User> patterns_;
+  UserEntry everybody_;         // the user *
+  User anonymous_;              // a client without a right password
+  User without_subject_;        // a client whose token names no user
   std::string stand_in_;        // hashed in place of a missing hash; empty: no user has one
   std::size_t hashes_max_ = 0;  // of one user
 

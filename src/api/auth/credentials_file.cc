@@ -9,6 +9,8 @@
 
 #include "api/auth/bcrypt.h"
 #include "api/auth/limits_entry.h"
+#include "api/auth/prefix_map.h"
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 #include "common/json/json.h"
 #include "common/json/unknown_key.h"
@@ -34,7 +36,6 @@ Status read_text(std::string_view key, dom::element value, std::optional<std::st
 // What an entry says about limits.
 struct LimitKeys {
   bool is_limited = false;
-  bool names_permissions = false;
   std::optional<dom::element> tables;
   std::optional<dom::element> max_rows;
   std::optional<dom::element> max_seconds;
@@ -43,7 +44,7 @@ struct LimitKeys {
 };
 
 Status read_permissions(dom::element value, UserEntry& to, LimitKeys& keys) {
-  keys.is_limited = keys.names_permissions = false;
+  keys.is_limited = to.names_permissions = false;
   to.permissions = {};
   to.unknown_permissions.clear();
   if (value.is_null()) return {};
@@ -56,7 +57,7 @@ Status read_permissions(dom::element value, UserEntry& to, LimitKeys& keys) {
     if (element.get_string().get(name) != simdjson::SUCCESS) {
       return invalid("perms holds what is not a string");
     }
-    keys.names_permissions = true;
+    to.names_permissions = true;
     keys.is_limited |= name == "limited";
     // rqlite's nodes need the second for change data capture. Here, the cluster's secret serves.
     if (name == "limited" || name == "cdc-hwm-update") continue;
@@ -142,8 +143,8 @@ Status read_limits(const LimitKeys& keys, UserEntry& entry) {
   if (sees_history(entry)) return invalid("the permission limited cannot be combined with history");
   if (!keys.unknown.empty()) {
     return invalid("unknown key \"" + keys.unknown +
-                   "\": the keys are username, password, second_password, perms, tables, "
-                   "max_rows and max_seconds");
+                   "\": the keys are username or usernames, password, second_password, "
+                   "perms, tables, max_rows, max_seconds and tokens_issued_after");
   }
   if (!keys.repeated.empty()) return invalid("the key \"" + keys.repeated + "\" is repeated");
   if (!keys.tables) return invalid("the key \"tables\" is missing");
@@ -157,18 +158,60 @@ Status read_limits(const LimitKeys& keys, UserEntry& entry) {
   return {};
 }
 
+Status check_pattern(const UserEntry& entry, const LimitKeys& keys) {
+  if (entry.user.size() < 2 || entry.user.find('*') != entry.user.size() - 1) {
+    return invalid(R"(a pattern is a prefix and one * at its end, such as "sensor-*")");
+  }
+  if (entry.password || entry.second_password) {
+    return invalid("a pattern is only for tokens, and cannot have a password");
+  }
+  // The issuer of tokens alone decides who these users are.
+  return keys.is_limited ? Status() : invalid(R"(a pattern needs the permission "limited")");
+}
+
+Status read_tokens_issued_after(dom::element value, UserEntry& entry) {
+  if (value.is_null()) return {};
+  if (entry.user == "*") return invalid("the user * has no tokens");
+  std::string_view text;
+  if (value.get_string().get(text) == simdjson::SUCCESS) {
+    entry.tokens_issued_after = parse_date_time(text);
+  }
+  return entry.tokens_issued_after ? Status()
+                                   : invalid(R"(not a time such as "2027-01-04T12:00:00Z")");
+}
+
+void warn_of_name(UserEntry& entry) {
+  if (entry.user.starts_with("job:")) {
+    entry.warnings.emplace_back("the writes of this user look like those of a scheduled job");
+  }
+  if (entry.user.find(':') != std::string::npos && (entry.password || entry.second_password)) {
+    entry.warnings.emplace_back(
+        "this user cannot log in with a password, because Basic authentication ends a name at its "
+        "first colon: use a token, or another name");
+  }
+  if (!entry.is_pattern && entry.user.size() > 1 && entry.user.ends_with('*')) {
+    entry.warnings.emplace_back("this is the name of one user: a pattern needs the key usernames");
+  }
+}
+
 Result<UserEntry> read_entry(dom::element element) {
   dom::object object;
   if (element.get_object().get(object) != simdjson::SUCCESS) return invalid("is not an object");
   UserEntry entry;
   LimitKeys limits;
   std::optional<std::string> user;
+  std::optional<dom::element> pattern;
+  std::optional<dom::element> issued_after;
   std::set<std::string> seen;
   for (const auto& [key, value] : object) {
     const std::string name = to_lower(key);
     if (!seen.insert(name).second) limits.repeated = name;
     if (name == "username") {
       RETURN_IF_ERROR(read_text(name, value, user));
+    } else if (name == "usernames") {
+      pattern = value;
+    } else if (name == "tokens_issued_after") {
+      issued_after = value;
     } else if (name == "password") {
       RETURN_IF_ERROR(read_text(name, value, entry.password));
     } else if (name == "second_password") {
@@ -183,14 +226,29 @@ Result<UserEntry> read_entry(dom::element element) {
       limits.max_seconds = value;
     } else {
       limits.unknown = key;
-      entry.warnings.push_back(
-          describe_unknown_key(key, {"username", "password", "second_password", "perms", "tables",
-                                     "max_rows", "max_seconds"}));
+      entry.warnings.push_back(describe_unknown_key(
+          key, {"username", "usernames", "password", "second_password", "perms", "tables",
+                "max_rows", "max_seconds", "tokens_issued_after"}));
     }
   }
+  entry.is_pattern = pattern && !user;
+  if (entry.is_pattern) RETURN_IF_ERROR(read_text("usernames", *pattern, user));
   // Such an entry grants nothing, so it is a mistake that must not go unnoticed.
-  if (!user || user->empty()) return invalid("has no username");
+  if (!user || (user->empty() && !entry.is_pattern)) return invalid("has no username");
   entry.user = *std::move(user);
+  if (entry.is_pattern) {
+    RETURN_IF_ERROR(check_pattern(entry, limits).with_context("usernames \"" + entry.user + '"'));
+  } else if (pattern && limits.is_limited) {
+    return invalid("limited user " + entry.user + ": has both username and usernames");
+  } else if (pattern) {
+    // Not an error, because earlier releases have accepted such a file.
+    entry.warnings.emplace_back("usernames is ignored beside username");
+  }
+  if (issued_after) {
+    RETURN_IF_ERROR(read_tokens_issued_after(*issued_after, entry)
+                        .with_context("tokens_issued_after of " + entry.user));
+  }
+  warn_of_name(entry);
   RETURN_IF_ERROR(check_password("password", entry.password, entry.user));
   RETURN_IF_ERROR(check_password("second_password", entry.second_password, entry.user));
   RETURN_IF_ERROR(read_limits(limits, entry).with_context("limited user " + entry.user));
@@ -201,15 +259,29 @@ Result<UserEntry> read_entry(dom::element element) {
   if (entry.password == "" && entry.user != "*") {
     entry.warnings.emplace_back("the password is empty, so anyone can log in as this user");
   }
-  if (!limits.names_permissions) entry.warnings.emplace_back("this user has no permissions");
   return entry;
+}
+
+// Such an entry shuts a user out if a pattern would let it in. Otherwise it is a mistake.
+void warn_of_entries_without_permissions(std::vector<UserEntry>& entries) {
+  PrefixMap<bool> patterns;
+  for (const UserEntry& entry : entries) {
+    if (entry.is_pattern) patterns.set(entry.prefix(), true);
+  }
+  for (UserEntry& entry : entries) {
+    if (entry.names_permissions) continue;
+    // With a date, the owner probably expects the permissions of the pattern.
+    if (patterns.find(entry.user) == nullptr || entry.tokens_issued_after) {
+      entry.warnings.emplace_back("this user has no permissions");
+    }
+  }
 }
 
 // A limited user could leave out its password, and use what the user * may do.
 Status check_limits_hold(const std::vector<UserEntry>& entries) {
-  std::map<std::string_view, const UserEntry*> users;
-  for (const UserEntry& entry : entries) users[entry.user] = &entry;
-  const auto everybody = users.find("*");
+  std::map<std::pair<std::string_view, bool>, const UserEntry*> users;
+  for (const UserEntry& entry : entries) users[{entry.user, entry.is_pattern}] = &entry;
+  const auto everybody = users.find({"*", false});
   if (everybody == users.end()) return {};
   for (const auto& [name, user] : users) {
     if (user->limits.empty()) continue;
@@ -251,18 +323,19 @@ Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text,
   }
 
   std::vector<UserEntry> entries;
-  std::set<std::string> names;
+  std::set<std::pair<std::string, bool>> names;
   for (const dom::element element : elements) {
     Result<UserEntry> entry = read_entry(element);
     if (!entry.ok()) {
       return entry.error().with_context("entry " + std::to_string(entries.size() + 1));
     }
-    if (!names.insert(entry->user).second) {
+    if (!names.emplace(entry->user, entry->is_pattern).second) {
       entry->warnings.emplace_back("this name is repeated, and only its last entry counts");
     }
     entries.push_back(*std::move(entry));
   }
   RETURN_IF_ERROR(check_limits_hold(entries));
+  warn_of_entries_without_permissions(entries);
   return entries;
 }
 

@@ -21,15 +21,21 @@ struct UserEntry {
   std::vector<std::string> unknown_permissions = {};  // names that no permission has
   std::vector<std::string> warnings = {};             // about likely mistakes
   std::optional<std::string> second_password = {};    // also valid, for rotation
-  Bytes limits = {};  // of a limited user: an encoded sqlite::UserLimits. Otherwise empty
-  // How long its writes may run; 0: no limit. Only the leader enforces it, so no request carries
-  // it.
-  Nanos time_limit{0};
+  Bytes limits = {};    // of a limited user: an encoded sqlite::UserLimits. Otherwise empty
+  Nanos time_limit{0};  // how long a limited user's writes may run; 0: no limit
+  // Whether `user` is a prefix and one *. Such an entry is limited, and has no passwords.
+  bool is_pattern = false;
+  std::optional<WallTime> tokens_issued_after = {};  // earlier tokens are refused
+  bool names_permissions = false;                    // also unknown ones, or "limited"
+
+  // Precondition: is_pattern.
+  [[nodiscard]] std::string_view prefix() const { return {user.data(), user.size() - 1}; }
 };
 
 // Parses a credentials file. Keeps the order of the entries, including those with the same name:
 //
-//   [{"username": "bob", "password": "secret", "perms": ["query", "status"]}, ...]
+//   [{"username": "bob", "password": "secret", "perms": ["query", "status"]},
+//    {"usernames": "sensor-*", "perms": ["limited"], "tables": {"readings": ["insert"]}}, ...]
 //
 // Keys are case-insensitive. Any text after the list is ignored; {} is an empty list. Unknown keys
 // are ignored, but not those of a limited user, where one may be a mistyped limit. Entries inherit

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -53,9 +54,9 @@ class Gate {
       EXCLUDES(mutex_);
 
   // See Credentials.
-  [[nodiscard]] Bytes write_limits_of(std::string_view name) const EXCLUDES(mutex_) {
+  [[nodiscard]] Identity writer_named(std::string_view name) const EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
-    return credentials_->write_limits_of(name);
+    return credentials_->writer_named(name);
   }
   [[nodiscard]] Nanos time_limit_of(std::string_view name) const EXCLUDES(mutex_) {
     const MutexLock lock(mutex_);
@@ -71,10 +72,13 @@ class Gate {
  private:
   // Hashes the password whose turn it is.
   void hash_next() EXCLUDES(mutex_);
+  // Warns, once, of a token whose issuer has counted milliseconds.
+  void warn_if_endless(const Claims& claims);
 
   const bool has_file_;  // of either kind
   const Clock& clock_;
   RefusedLogins refused_;
+  std::atomic<bool> has_warned_of_milliseconds_{false};
 
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ GUARDED_BY(mutex_);

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "common/base/bytes.h"
+#include "common/base/clock.h"
 
 namespace rqlite::auth {
 
@@ -17,6 +18,7 @@ struct Identity {
   bool may_write = false;  // within the limits
   // Of a token: equal for all tokens with the same subject and access. Empty without a token.
   std::string token_fingerprint = {};
+  Nanos time_limit{0};  // of its writes, with `limits`; 0: none
 
   [[nodiscard]] bool is_limited() const { return !limits.empty(); }
 };

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <map>
 #include <set>
 
 #include "common/base/base64.h"
@@ -80,14 +81,23 @@ std::string_view refusal_of_header(std::string_view json) {
 TokenOutcome parse_claims(std::string_view json) {
   simdjson::dom::parser parser;
   const std::optional<Members> members = members_of(parser, json);
+  if (!members) return refused_token(kMalformedToken);
   Claims claims;
-  std::optional<std::string> access;
-  if (!members || !read_member(*members, "sub", claims.subject) ||
-      !read_member(*members, "a", access) || !read_member(*members, "exp", claims.expires) ||
-      !read_member(*members, "nbf", claims.not_before)) {
-    return refused_token(kMalformedToken);
+  if (!read_member(*members, "sub", claims.subject)) {
+    return refused_token(R"(the token is malformed: its claim "sub" must be a string)");
   }
-  if (access && access != "ro" && access != "rw") {
+  if (!read_member(*members, "exp", claims.expires)) {
+    return refused_token(R"(the token is malformed: its claim "exp" must be a number)");
+  }
+  if (!read_member(*members, "nbf", claims.not_before)) {
+    return refused_token(R"(the token is malformed: its claim "nbf" must be a number)");
+  }
+  // Few users need this claim, so a wrong one only counts as missing. In milliseconds, it would be
+  // later than every date that is meant to revoke the token.
+  (void)read_member(*members, "iat", claims.issued);
+  if (claims.issued >= kMillisecondsFrom) claims.issued.reset();
+  std::optional<std::string> access;
+  if (!read_member(*members, "a", access) || (access && access != "ro" && access != "rw")) {
     return refused_token(R"(the token's claim "a" must be "ro" or "rw")");
   }
   claims.reads_only = access == "ro";
@@ -104,6 +114,7 @@ TokenOutcome parse_claims(std::string_view json) {
 std::string issue_token(const Claims& claims, const PrivateKey& key) {
   Bytes payload = claims.reads_only ? R"({"a":"ro")" : R"({"a":"rw")";
   if (claims.subject) append_json_string(payload += R"(,"sub":)", *claims.subject);
+  if (claims.issued) payload += fmt::format(R"(,"iat":{})", *claims.issued);
   if (claims.expires) payload += fmt::format(R"(,"exp":{})", *claims.expires);
   if (claims.not_before) payload += fmt::format(R"(,"nbf":{})", *claims.not_before);
   const std::string text =
@@ -114,6 +125,9 @@ std::string issue_token(const Claims& claims, const PrivateKey& key) {
 TokenOutcome TokenVerifier::verify(std::string_view token, WallTime now) const {
   TokenOutcome outcome = verify_cached(token);
   if (!outcome.claims) return outcome;
+  if (options_.requires_subject && !outcome.claims->subject) {
+    return refused_token(R"(the token must name its user in the claim "sub")");
+  }
   const std::int64_t seconds =
       std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();
   if (seconds >= outcome.claims->expires.value_or(INT64_MAX)) {
@@ -143,10 +157,11 @@ TokenOutcome TokenVerifier::verify_cached(std::string_view token) const {
   TokenOutcome outcome = verify_signed(token);
   if (!outcome.claims) return outcome;
   const MutexLock lock(mutex_);
-  if (cache_.size() >= cached_max_) {
+  if (!cache_.empty() && cache_.size() >= options_.cached_max) {
     // The neighbor of a digest is a random entry.
-    const auto next = cache_.lower_bound(digest);
-    cache_.erase(next == cache_.end() ? cache_.begin() : next);
+    std::size_t bucket = cache_.bucket(digest);
+    while (cache_.bucket_size(bucket) == 0) bucket = (bucket + 1) % cache_.bucket_count();
+    cache_.erase(Digest(cache_.begin(bucket)->first));
   }
   cache_.emplace(digest, *outcome.claims);
   return outcome;

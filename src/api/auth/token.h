@@ -3,10 +3,11 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <map>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "api/auth/ed25519.h"
@@ -21,9 +22,13 @@ struct Claims {
   bool reads_only = false;                                // "a": "ro"
   std::optional<std::int64_t> expires = std::nullopt;     // "exp"
   std::optional<std::int64_t> not_before = std::nullopt;  // "nbf"
+  std::optional<std::int64_t> issued = std::nullopt;      // "iat"
 
   friend bool operator==(const Claims&, const Claims&) = default;
 };
+
+// As seconds, this is after the year 30000. As milliseconds, it is in 2001.
+inline constexpr std::int64_t kMillisecondsFrom = 1'000'000'000'000;
 
 // The claims of a token, or why it is refused.
 struct TokenOutcome {
@@ -47,24 +52,37 @@ std::string issue_token(const Claims& claims, const PrivateKey& key);
 // Threads: any, concurrently.
 class TokenVerifier {
  public:
-  explicit TokenVerifier(std::vector<PublicKey> keys, std::size_t cached_max = 100'000)
-      : keys_(std::move(keys)), cached_max_(cached_max) {}
+  struct Options {
+    bool requires_subject = false;  // -auth-jwt-require-user
+    std::size_t cached_max = 200'000;
+  };
+
+  TokenVerifier(std::vector<PublicKey> keys, Options options)
+      : keys_(std::move(keys)), options_(options) {}
 
   [[nodiscard]] TokenOutcome verify(std::string_view token, WallTime now) const EXCLUDES(mutex_);
   [[nodiscard]] std::size_t cached() const EXCLUDES(mutex_);
 
  private:
   using Digest = std::array<unsigned char, 32>;
+  struct FirstBytes {
+    std::size_t operator()(const Digest& digest) const noexcept {
+      std::size_t first = 0;
+      std::memcpy(&first, digest.data(), sizeof first);
+      return first;
+    }
+  };
 
   // All but the times.
   [[nodiscard]] TokenOutcome verify_cached(std::string_view token) const EXCLUDES(mutex_);
   [[nodiscard]] TokenOutcome verify_signed(std::string_view token) const;
 
   const std::vector<PublicKey> keys_;
-  const std::size_t cached_max_;
+  const Options options_;
 
   mutable Mutex mutex_;
-  mutable std::map<Digest, Claims> cache_ GUARDED_BY(mutex_);  // by the SHA-256 of the token
+  // By the SHA-256 of the token.
+  mutable std::unordered_map<Digest, Claims, FirstBytes> cache_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rqlite::auth

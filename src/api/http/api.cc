@@ -372,12 +372,24 @@ std::string Api::name_of(const net::Request& request) {
 
 command::User Api::sender_of(const net::Request& request) {
   if (!gate_.asks_for_credentials()) return {};
-  const bool has_level = node_.is_open() && command::requests_name_users(node_.member().level());
   const auth::Identity* identity = CheckedHeaders::identity_of(request);
   if (identity == nullptr) return {"", sqlite::UserLimits::encode({}, 0)};
+  return user_for(*identity);
+}
+
+command::User Api::writer_named(std::string_view name) {
+  return user_for(gate_.writer_named(name));
+}
+
+command::User Api::user_for(const auth::Identity& identity) const {
+  const std::uint32_t level = node_.is_open() ? node_.member().level() : command::kFirstLevel;
   // takes_limits() has refused a limited user below that level, and the level never falls.
-  if (!has_level && !identity->is_limited()) return {};
-  return {identity->name, identity->limits};
+  if (!command::requests_name_users(level) && !identity.is_limited()) return {};
+  command::User user{identity.name, identity.limits};
+  if (command::requests_carry_time_limits(level)) {
+    user.time_limit = std::chrono::ceil<std::chrono::milliseconds>(identity.time_limit);
+  }
+  return user;
 }
 
 std::string Api::describe(const net::Request& request) {

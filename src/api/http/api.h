@@ -60,7 +60,7 @@ class Api final : public net::Handler, private LocalNode::Users {
 
   std::string user_of(const net::Request& request) override;
   std::string name_of(const net::Request& request) override;
-  Bytes write_limits_of(std::string_view name) override { return gate_.write_limits_of(name); }
+  command::User writer_named(std::string_view name) override;
   command::User sender_of(const net::Request& request) override;
   std::string describe(const net::Request& request) override;
   void may_query(const net::Request& request,
@@ -71,6 +71,8 @@ class Api final : public net::Handler, private LocalNode::Users {
   // Parses the parameters and finds the route. Returns a response if the request ends here.
   std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
 
+  // What a request carries of its sender, at the cluster's level.
+  [[nodiscard]] command::User user_for(const auth::Identity& identity) const;
   // Why requests of this identity, which may be null, cannot run yet; ok if they can.
   [[nodiscard]] Status takes_limits(const auth::Identity* identity) const;
   // Continues handle() when the permissions have been checked.

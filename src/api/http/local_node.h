@@ -102,7 +102,7 @@ class LocalNode {
     // limits that allow nothing. Precondition: its headers are valid, or kept.
     [[nodiscard]] virtual command::User sender_of(const net::Request& request) = 0;
     // See auth::Credentials.
-    [[nodiscard]] virtual Bytes write_limits_of(std::string_view name) = 0;
+    [[nodiscard]] virtual command::User writer_named(std::string_view name) = 0;
     // The authenticated sender of an allowed request, as the subject of a line in the log.
     [[nodiscard]] virtual std::string describe(const net::Request& request) = 0;
 

@@ -15,13 +15,12 @@ namespace {
 constexpr auto kStampGrain = 2s;
 // How often one call reads files that are replaced meanwhile.
 constexpr int kReadTries = 3;
-// Far more than such files need. A path to some other file must not fill the memory.
-constexpr std::uint64_t kFileBytesMax = 4 << 20;
 
 }  // namespace
 
-WatchedFiles::WatchedFiles(FileSystem& files, const Clock& clock, std::vector<std::string> paths)
-    : files_(files), clock_(clock), paths_(std::move(paths)) {}
+WatchedFiles::WatchedFiles(FileSystem& files, const Clock& clock, std::vector<std::string> paths,
+                           std::uint64_t bytes_max)
+    : files_(files), clock_(clock), paths_(std::move(paths)), bytes_max_(bytes_max) {}
 
 Result<std::optional<WatchedFiles::Texts>> WatchedFiles::read_if_new() {
   if (paths_.empty()) return std::exchange(last_, Texts()) ? std::nullopt : last_;
@@ -54,7 +53,10 @@ Result<WatchedFiles::Stamps> WatchedFiles::look() {
   for (const std::string& path : paths_) {
     const Result<FileStamp> stamp = files_.stamp(path);
     if (!stamp.ok()) return stamp.error();
-    if (stamp->size > kFileBytesMax) return invalid(path + " is too large for what it should be");
+    if (stamp->size > bytes_max_) {
+      return invalid(path + " is too large for what it should be: the limit is " +
+                     std::to_string(bytes_max_ >> 20) + " MiB");
+    }
     stamps.push_back(*stamp);
   }
   return stamps;

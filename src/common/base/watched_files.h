@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,7 +15,12 @@ namespace rqlite {
 // may be replaced at any time, in one step or in several, or by changing a link in its path.
 class WatchedFiles {
  public:
-  WatchedFiles(FileSystem& files, const Clock& clock, std::vector<std::string> paths);
+  // Far more than most such files need. A path to some other file must not fill the memory.
+  static constexpr std::uint64_t kUsualBytesMax = 4 << 20;
+
+  // `bytes_max`, a whole number of MiB, limits each file.
+  WatchedFiles(FileSystem& files, const Clock& clock, std::vector<std::string> paths,
+               std::uint64_t bytes_max = kUsualBytesMax);
 
   // The contents in the order of the paths, decoded by decode_text().
   using Texts = std::vector<Bytes>;
@@ -30,6 +36,7 @@ class WatchedFiles {
   FileSystem& files_;
   const Clock& clock_;
   const std::vector<std::string> paths_;
+  const std::uint64_t bytes_max_;
   std::optional<Texts> last_;
   // The stamps when last_ was read; nullopt if the files were so new that another change might not
   // alter the stamps.

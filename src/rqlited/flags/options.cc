@@ -264,6 +264,10 @@ std::optional<std::string> validate(const Options& options) {
   }
   if (std::optional<std::string> wrong = validate_discovery(options)) return wrong;
   if (std::optional<std::string> wrong = validate_otlp(options)) return wrong;
+  if (options.auth_jwt_require_user &&
+      (options.auth.empty() || options.auth_jwt_key_file.empty())) {
+    return "-auth-jwt-require-user requires -auth and -auth-jwt-key-file";
+  }
   if (std::optional<std::string> wrong = validate_backup_keys(options)) return wrong;
   if (options.bootstrap_expect < 0) return "-bootstrap-expect must not be negative";
   if (options.bootstrap_expect > kFoundersMax) {

@@ -33,6 +33,7 @@ struct Options {
   std::string http_allow_origin;  // as http::origins_in() takes it
   std::string auth;               // path of the credentials file; empty: none
   std::string auth_jwt_key_file;  // empty: no token is accepted
+  bool auth_jwt_require_user = false;
   std::string jobs;
   std::string node_cert;  // and node_key: both or neither
   std::string node_key;

@@ -181,6 +181,7 @@ def silent(*nodes):
     (changed(rqlite_maintenance_failures_total__n2="0+1" + STEADY), {"RqliteMaintenanceFails": 1}),
     (changed(rqlite_job_last_success_timestamp_seconds="0+60x400" + GONE), {"RqliteJobOverdue": 1}),
     (changed(rqlite_job_behind="1" + STEADY), {"RqliteJobOverdue": 1}),
+    (changed(rqlite_file_reload_failed__n2="1" + STEADY), {"RqliteReloadFailed": 1}),
     (changed(rqlite_node_tls_certificate_expiry_timestamp_seconds__n2="900000" + STEADY),
      {"RqliteCertificateExpires": 1}),
 ], ids=lambda value: "-".join(value) or "none" if all(key.startswith("Rqlite") for key in value) else "")

@@ -36,12 +36,13 @@ SECTIONS = [
     ("Scheduled jobs", r"rqlite_job_", "Only with `-jobs`."),
     ("Automatic backups", r"rqlite_backup", "Only with `-auto-backup`."),
     ("Change data capture", r"rqlite_cdc_", "Only with `-cdc-config`."),
+    ("Reloaded files", r"rqlite_file_", "Only with `-auth`, `-auth-jwt-key-file` or `-jobs`."),
     ("TLS", r"rqlite_(http|node)_tls_",
      "`rqlite_http_…` only with `-http-cert`, and `rqlite_node_…` only with `-node-cert`."),
     ("Process", r"process_|rqlite_(build|time)_", ""),
 ]
 # The values of these labels depend on the installation. Those of the others are listed.
-VARIABLE_LABELS = {"node", "version", "commit", "name"}
+VARIABLE_LABELS = {"node", "version", "commit", "name", "flag"}
 # The leader has these only when it has exchanged messages with a follower.
 LATE = {"rqlite_peer_lag_entries", "rqlite_peer_round_trip_seconds", "rqlite_peer_last_contact_seconds",
         "rqlite_disk_free_bytes"}

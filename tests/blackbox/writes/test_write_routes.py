@@ -5,6 +5,7 @@ To show that a feature has ignored a write, a test waits until it has seen a lat
 
 import gzip
 import json
+import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -24,9 +25,11 @@ OTHER_ROW = [7, "other"]
 OTHER_WRITE = insert((*OTHER_ROW, None))
 
 
-def on_every_route(first, *others, combines_variants=False, also_quick=lambda case: False):
+def on_every_route(first, *others, combines_variants=False, with_pattern=False,
+                   also_quick=lambda case: False):
     """Each write runs on each route: the first in the quick tier, and also in each variant. With
-    `combines_variants`, all writes also come from a limited user through a follower, where that applies."""
+    `combines_variants`, all writes also come from a limited user through a follower, where that applies.
+    `with_pattern` repeats the limited user's cases with a token that only a pattern knows."""
     def is_chosen(case):
         possible = {"limited", "follower"} - case.route.exceptions.keys()
         if combines_variants and set(case.variants) == possible:
@@ -36,9 +39,11 @@ def on_every_route(first, *others, combines_variants=False, also_quick=lambda ca
     def is_quick(case):
         return not case.is_forwarded and (case.write is first and not case.is_limited or also_quick(case))
 
+    chosen = list(filter(is_chosen, cases(first, *others)))
+    if with_pattern or os.environ.get("RQLITE_AT_SCALE"):
+        chosen += [case._replace(has_pattern=True) for case in chosen if case.is_limited]
     return pytest.mark.parametrize("case", [
-        pytest.param(case, id=str(case), marks=() if is_quick(case) else pytest.mark.slow)
-        for case in cases(first, *others) if is_chosen(case)])
+        pytest.param(case, id=str(case), marks=() if is_quick(case) else pytest.mark.slow) for case in chosen])
 
 
 EACH_KIND = CHANGE, NO_CHANGE, FAILURE, LONG
@@ -86,7 +91,7 @@ def test_history_lists_a_write_if_it_has_changed_something(trial):
             assert "error" not in past and past.get("values", []) == expected
 
 
-@on_every_route(CHANGE, combines_variants=True)
+@on_every_route(CHANGE, combines_variants=True, with_pattern=True)
 def test_trigger_sees_the_senders_name_on_every_member(trial):
     trial.start()
     trial.must("CREATE TABLE audit(who)",
@@ -224,7 +229,7 @@ def test_cancelled_write_leaves_nothing_and_says_so(trial):
 
 
 @on_every_route(FAILURE, CHANGE, NO_CHANGE, LONG, LATE_FAILURE, ORPHAN, TOO_MANY_ROWS, NO_RIGHT, TIMEOUT,
-                combines_variants=True, also_quick=lambda case: case.write is TOO_MANY_ROWS)
+                combines_variants=True, with_pattern=True, also_quick=lambda case: case.write is TOO_MANY_ROWS)
 def test_reported_outcome_is_what_is_stored(trial):
     trial.start()
     outcome = trial.run()

@@ -22,6 +22,7 @@ from past import await_recording
 from protocols.coding_agent import Agent
 from protocols.hrana_socket import HranaSocket
 from protocols.streams import NO_EXPIRY, atomic, execute, statement
+from protocols.tokens import Key, bearer
 
 WAIT = 120  # seconds, for anything that must happen
 OUTCOME = "X-Rqlite-Outcome"
@@ -81,13 +82,21 @@ class Trial:
     def __init__(self, case, home, pause_library):
         self.case, self.route, self.write, self.home = case, case.route, case.write, home
         self.user = "app" if case.is_limited else "root"
-        self.credentials = basic(self.user, "pw")
+        self.credentials, self.token = basic(self.user, "pw"), f"{self.user}:pw"
         self.nodes = []
         self._hold = home / "hold"
         self._must_hold = False
         app = user("app", "limited") | {"tables": {"t": ["read", "insert"]}} | self.write.limits
-        self._flags = ["-fk", "-auth", self.save("users.json", [user("root", "all"), app]),
-                       "-jobs", self.save("jobs.json", []), *NO_EXPIRY]
+        self._flags = ["-fk", "-jobs", self.save("jobs.json", []), *NO_EXPIRY]
+        if case.has_pattern:
+            app = {key: value for key, value in app.items() if key not in ("username", "password")}
+            app["usernames"] = "a*"
+            key = Key(home / "private.pem")
+            (home / "public.pem").write_text(key.public)
+            self.token = key.issue("-user", self.user, "-expires-in", "1d")
+            self.credentials = bearer(self.token)
+            self._flags += ["-auth-jwt-key-file", str(home / "public.pem"), "-auth-jwt-require-user"]
+        self._flags += ["-auth", self.save("users.json", [user("root", "all"), app])]
         if self.write.is_long:
             self._flags += ["-extensions-path", str(pause_library)]
 
@@ -328,7 +337,7 @@ def libsql_transaction(trial):
 
 
 def libsql_socket(trial):
-    socket = HranaSocket(trial.receiver).start(f"{trial.user}:pw")
+    socket = HranaSocket(trial.receiver).start(trial.token)
     socket.connection.settimeout(WAIT)
     message = socket.ask("execute", stream_id=0, stmt=statement(insert(*trial.write.rows)))
     socket.disconnect()
@@ -433,13 +442,14 @@ class Case(NamedTuple):
     write: Write
     is_limited: bool
     is_forwarded: bool
+    has_pattern: bool = False  # the limited user has a token, and no entry of its own
 
     @property
     def variants(self):
         return ["limited"] * self.is_limited + ["follower"] * self.is_forwarded
 
     def __str__(self):
-        return "-".join([self.route.name, self.write.name, *self.variants])
+        return "-".join([self.route.name, self.write.name, *self.variants, *["pattern"] * self.has_pattern])
 
 
 def cases(*writes):

@@ -25,11 +25,12 @@ class TokenTest : public ::testing::Test {
   }
 
   const PrivateKey key_ = PrivateKey::generate();
-  const TokenVerifier verifier_{*PublicKey::parse_all(key_.public_pem()), kCachedMax};
+  const TokenVerifier verifier_{*PublicKey::parse_all(key_.public_pem()),
+                                {.cached_max = kCachedMax}};
 };
 
 TEST_F(TokenTest, IssuedTokenHasItsClaims) {
-  for (const Claims& claims : {Claims(), Claims{"b\"ob", true, 20, 10}}) {
+  for (const Claims& claims : {Claims(), Claims{"b\"ob", true, 20, 10, 5}}) {
     EXPECT_EQ(verifier_.verify(issue_token(claims, key_), at(15)).claims, claims);
   }
 }
@@ -41,6 +42,26 @@ TEST_F(TokenTest, CachedTokenIsValidFromShortlyBeforeNbfUntilBeforeExp) {
   EXPECT_EQ(refusal(token, 19), "");
   EXPECT_EQ(refusal(token, 20), "the token has expired");
   EXPECT_EQ(verifier_.cached(), 1u);
+}
+
+TEST_F(TokenTest, RefusalNamesTheClaimWithAWrongType) {
+  for (const auto& [payload, claim] : {std::pair(R"({"sub":17})", "\"sub\""),
+                                       {R"({"exp":"soon"})", "\"exp\""},
+                                       {R"({"nbf":true})", "\"nbf\""},
+                                       {R"({"a":1})", "\"a\""}}) {
+    EXPECT_NE(parse_claims(payload).refusal.find(claim), std::string_view::npos) << payload;
+  }
+}
+
+TEST_F(TokenTest, TimeOfIssueThatIsNoNumberOfSecondsCountsAsMissing) {
+  for (const char* payload : {R"({"iat":"today"})", R"({"iat":1799064000000})"})
+    EXPECT_EQ(parse_claims(payload).claims, Claims()) << payload;
+}
+
+TEST_F(TokenTest, VerifierMayRequireASubject) {
+  const TokenVerifier strict(*PublicKey::parse_all(key_.public_pem()), {.requires_subject = true});
+  EXPECT_FALSE(strict.verify(issue_token({}, key_), at(0)).claims);
+  EXPECT_TRUE(strict.verify(issue_token({.subject = "bob"}, key_), at(0)).claims);
 }
 
 TEST_F(TokenTest, EveryAlteredOrCutTokenIsRefused) {
@@ -58,7 +79,7 @@ TEST_F(TokenTest, EveryAlteredOrCutTokenIsRefused) {
 TEST_F(TokenTest, AnyKeyOfTheFileMaySign) {
   const PrivateKey other = PrivateKey::generate();
   EXPECT_EQ(refusal(issue_token({}, other)), "the token's signature is not valid");
-  const TokenVerifier both(*PublicKey::parse_all(key_.public_pem() + other.public_pem()));
+  const TokenVerifier both(*PublicKey::parse_all(key_.public_pem() + other.public_pem()), {});
   EXPECT_TRUE(both.verify(issue_token({}, key_), at(0)).claims);
   EXPECT_TRUE(both.verify(issue_token({}, other), at(0)).claims);
 }

@@ -46,7 +46,8 @@ class UsersFileTest : public ::testing::Test {
   SimFileSystem disk_;
   FakeClock clock_;
   CapturedLog log_;
-  UsersFile file_{"/users", disk_, clock_};
+  ReloadStates states_;
+  UsersFile file_{"/users", /*admits_unnamed_tokens=*/false, disk_, clock_, states_};
 };
 
 TEST_F(UsersFileTest, AChangeTakesEffectOnce) {
