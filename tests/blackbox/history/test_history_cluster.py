@@ -6,7 +6,7 @@ from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
 from recovery import forget_to_join, peers, put, stop_all
-from releases import RELEASED, unpack
+from releases import BEFORE_HISTORY, unpack
 
 
 def test_all_members_record_and_followers_forward(trio):
@@ -133,7 +133,7 @@ def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(trio):
 
 
 def test_past_is_refused_below_level_4(make_node, home):
-    unpack(RELEASED[0] / "cluster.tar.xz", home / "cluster")
+    unpack(BEFORE_HISTORY[0] / "cluster.tar.xz", home / "cluster")
     # Without the other members, it stays at the level of that release.
     node = make_node("-node-id", "n1", "-history", "7d", directory=home / "cluster/n1")
     node.launch()

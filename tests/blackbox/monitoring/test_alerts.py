@@ -102,6 +102,7 @@ def healthy():
             f'rqlite_job_last_due_timestamp_seconds{{{of},name="expire"}}': "0+60" + STEADY,
             f'rqlite_job_last_success_timestamp_seconds{{{of},name="expire"}}': f"0+{60 * leads}{STEADY}",
             f'rqlite_job_behind{{{of},name="expire"}}': "0" + STEADY,
+            f'rqlite_file_reload_failed{{{of},flag="auth"}}': "0" + STEADY,
             f"rqlite_node_tls_certificate_expiry_timestamp_seconds{{{of}}}": "8000000" + STEADY,
         }
         for other in {"n1", "n2", "n3"} - {node}:

@@ -343,7 +343,7 @@ def test_mistyped_limit_keeps_the_node_from_starting(make_node, home):
 
 
 def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
-    unpack(min((ROOT / "tests/released").glob("*/cluster.tar.xz")), home / "cluster")
+    unpack(ROOT / "tests/released/3d5fd2f/cluster.tar.xz", home / "cluster")
     # Without the other members, it stays at the level of that release.
     node = make_node("-node-id", "n1", *write_users(home), directory=home / "cluster/n1")
     node.launch()

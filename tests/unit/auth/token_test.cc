@@ -101,7 +101,7 @@ TEST_F(TokenTest, ClaimsThatCannotBeHonoredAreRefused) {
         R"({"nbf":[]})", R"({"sub":7})", R"({"sub":null})", R"({"a":"ro","a":"rw"})", "[]", ""}) {
     EXPECT_FALSE(parse_claims(payload).claims) << payload;
   }
-  EXPECT_EQ(parse_claims(R"({"p":null,"id":null,"iat":1,"name":"x","exp":9.5})").claims,
+  EXPECT_EQ(parse_claims(R"({"p":null,"id":null,"jti":1,"name":"x","exp":9.5})").claims,
             Claims{.expires = 9});
 }
 

@@ -99,7 +99,7 @@ TEST_F(WatchedFilesTest, MissingFileIsAnErrorUntilItExists) {
 
 TEST_F(WatchedFilesTest, OversizedFileIsNotRead) {
   put("/key", std::string(5 << 20, 'k'));
-  EXPECT_EQ(read(), "/key is too large for what it should be");
+  EXPECT_EQ(read(), "/key is too large for what it should be: the limit is 4 MiB");
 }
 
 }  // namespace
