@@ -23,7 +23,9 @@ from scrubs import NOTHING
 DEVICES = 200
 THREADS = 10
 ROOT = basic("root", "pw")
-INSERT = "INSERT INTO my_readings VALUES(?, ?)"
+INSERT = "INSERT INTO my_readings(time, celsius) VALUES(?, ?)"
+# The example's trigger drops repeats, which would hide a request that has run twice. This one fails instead.
+STRICT_SCHEMA = SCHEMA.replace("RAISE(IGNORE)", "RAISE(ABORT, 'repeated')")
 TIMEOUT = 120
 
 
@@ -62,7 +64,7 @@ class Devices:
                     assert {celsius for _, celsius in values(reply)} <= {number}, path
 
     def write(self, chance, number, moment):
-        # All devices use the same keys. A row that ran twice would violate the primary key.
+        # All devices use the same keys. A row that ran twice would fail.
         headers = login(number) | {"Idempotency-Key": str(moment)}
         path, body = chance.choice([
             ("/db/rows/my_readings?wait&timeout=5s", {"time": moment, "celsius": number}),
@@ -103,7 +105,7 @@ def test_each_row_names_its_sender_and_only_that_device_reads_it(home):
         for node in nodes:
             eventually(lambda: (reply := ask(node, "GET", "/status?key=history.recording")) and reply.json)
             node.flags = node.flags[:4]
-        assert ask(nodes[0], "POST", "/db/execute", [SCHEMA])
+        assert STRICT_SCHEMA != SCHEMA and ask(nodes[0], "POST", "/db/execute", [STRICT_SCHEMA])
         devices = Devices(nodes, seed)
         kills = write_under_kills(devices, random.Random(seed))
         print(f"seed {seed}: {sum(map(len, devices.acknowledged.values()))} rows, {kills} kills")
@@ -141,7 +143,7 @@ def check_rows(nodes, acknowledged):
 
     last = must(nodes[0], "POST", "/db/execute?raft_index", ["CREATE TABLE done(x)"]).json["raft_index"]
     expected = sorted([f"device{number}", *row] for number, rows in acknowledged.items() for row in rows)
-    everything = "SELECT * FROM readings"
+    everything = "SELECT device, time, celsius FROM readings"
     for node in nodes:
         assert sorted(values(must(node, "POST", "/db/query?level=linearizable", [everything]))) == expected
         # Each member replays its own history.

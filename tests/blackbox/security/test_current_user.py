@@ -1,4 +1,4 @@
-"""current_user(), and the guide's view through which a device reaches only its own rows."""
+"""current_user(), and the view of examples/fleet through which a device reaches only its own rows."""
 
 import sqlite3
 from contextlib import closing
@@ -23,7 +23,8 @@ def post(node, sender, path, body):
 
 
 def stored(node):
-    return post(node, ROOT, "/db/query", ["SELECT * FROM readings"]).results[0].get("values", [])
+    reply = post(node, ROOT, "/db/query", ["SELECT device, time, celsius FROM readings"])
+    return reply.results[0].get("values", [])
 
 
 @pytest.fixture
@@ -68,7 +69,7 @@ def test_alternating_devices_share_a_batch_but_not_a_name(node):
 
 
 def test_device_cannot_pose_as_another(node):
-    for sql in ("INSERT INTO readings VALUES('bob', 1, 1)", "SELECT * FROM readings",
+    for sql in ("INSERT INTO readings(device, time, celsius) VALUES('bob', 1, 1)", "SELECT * FROM readings",
                 "INSERT INTO my_readings(device, time, celsius) VALUES('bob', 1, 1)"):
         assert "error" in post(node, ANN, "/db/request", [sql]).results[0], sql
     assert stored(node) == []
@@ -78,7 +79,7 @@ def test_client_without_a_proven_name_has_no_rows(start_guarded):
     node = start_guarded(user("root", "all"), device("*"), user("eve", password=BCRYPT_OF_SECRET))
     post(node, ROOT, "/db/execute", [SCHEMA])
     for sender in {}, basic("eve", "wrong"):
-        reply = post(node, sender, "/db/request", ["INSERT INTO my_readings VALUES(1, 1)", READ])
+        reply = post(node, sender, "/db/request", ["INSERT INTO my_readings(time) VALUES(1)", READ])
         assert "NOT NULL" in reply.results[0]["error"] and "values" not in reply.results[1]
 
 
