@@ -1,5 +1,6 @@
 """A process's time of day, moved as one likes."""
 
+import os
 import struct
 from pathlib import Path
 
@@ -21,7 +22,8 @@ class Clock:
 
     def prefix(self):
         """A command that runs another one, as the same process, with this clock."""
-        return ["env", f"LD_PRELOAD={self._library}", f"CLOCK_SHIFT_FILE={self._path}"]
+        libraries = f"{self._library}:{os.environ.get('LD_PRELOAD', '')}"  # scripts/preempt has one, too
+        return ["env", f"LD_PRELOAD={libraries}", f"CLOCK_SHIFT_FILE={self._path}"]
 
     @property
     def seconds(self):
