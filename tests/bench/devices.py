@@ -1,4 +1,4 @@
-"""A device's view with current_user(), as a ratio to the same view with its name written out.
+"""The view of examples/fleet, as a ratio to the same view with a constant for current_user().
 
 Usage: devices.py RQLITED [--rows 1000000] [--rounds 9]
 Each figure is the median of its rounds."""
@@ -14,17 +14,18 @@ from pathlib import Path
 from bench import Cluster
 
 NAMES = {"function": "current_user()", "constant": "'sensor'"}
-SCHEMA = """
-CREATE TABLE {0}_rows(device TEXT NOT NULL, time INTEGER, celsius REAL, PRIMARY KEY(device, time));
-CREATE VIEW {0} AS SELECT time, celsius FROM {0}_rows WHERE device = {1};
-CREATE TRIGGER {0}_insert INSTEAD OF INSERT ON {0} BEGIN
-  INSERT INTO {0}_rows VALUES({1}, new.time, new.celsius);
-END"""
+SCHEMA = (Path(__file__).resolve().parents[2] / "examples/fleet/schema.sql").read_text()
 USERS = [{"username": "*", "perms": ["ready"]}, {"username": "root", "password": "pw", "perms": ["all"]},
          {"username": "sensor", "password": "pw", "perms": ["limited"],
           "tables": dict.fromkeys(NAMES, ["read", "insert"])}]
 ROWS_PER_REQUEST = 100
 READS = 200
+
+
+def schema_of(view, name):
+    """The example's schema under other names, so that both variants fit into one database."""
+    renamed = SCHEMA.replace("my_readings", view).replace("reading", f"{view}_reading")
+    return renamed.replace("current_user()", name)
 
 
 def main():
@@ -58,7 +59,7 @@ def main():
             rate = count / statistics.median(each["function"] for each in rounds)
             print(f"{what}: {rate:,.0f} per second, in {ratio:.2f} of the time with a constant")
 
-        post("/db/execute", json.dumps([SCHEMA.format(*each) for each in NAMES.items()]), "root")
+        post("/db/execute", json.dumps([schema_of(*each) for each in NAMES.items()]), "root")
         seconds = itertools.count()
         requests = -(-args.rows // args.rounds // ROWS_PER_REQUEST)
         rounds = []
