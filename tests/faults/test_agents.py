@@ -1,10 +1,12 @@
-"""Real agents, configured as in docs/guides/agents.md, write to a follower while a node is killed.
-Every row is stored once.
+"""Real agents, configured as in docs/guides/agents.md, store every row once: while nodes are killed,
+responses get lost, clocks are wrong, the table is migrated, and the disk fills.
 
 TELEGRAF and SYSLOG_NG name their programs. README.md says where to get them."""
 
+import json
 import os
-import re
+import signal
+import socket
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -12,23 +14,24 @@ from threading import Event
 
 import pytest
 
-from disk import mount_small, unmount
+from agent_recipes import OLD_SCHEMAS, OLD_TELEGRAF_OUTPUT, SYSLOG_NG, TELEGRAF
+from disk import MEBI, mount_small, unmount
+from fakes.http_service import HttpService, QuietHandler
 from members import Member, Nodes
-from node import ROOT, eventually
+from node import HOST, eventually, free_ports
 
-GUIDE = (ROOT / "docs/guides/agents.md").read_text()
 ROWS_PER_PHASE = 1000
 
 
 class Telegraf:
-    heading = "Telegraf"
+    recipe = TELEGRAF
+    old_output = OLD_TELEGRAF_OUTPUT
     variable = "TELEGRAF"
     select = "SELECT fields ->> 'text' FROM metrics"
     arguments = ["--config", "agent.conf"]
     source = """
 [agent]
   flush_interval = "100ms"
-  metric_buffer_limit = 100000
 [[inputs.tail]]
   files = ["INPUT"]
   initial_read_offset = "beginning"
@@ -40,9 +43,16 @@ class Telegraf:
         escaped = text.replace('"', r'\"')
         return f'events,source=test text="{escaped}"\n'
 
+    dated_source = source
+
+    @staticmethod
+    def dated_line(second):
+        return f'events text="{second}" {second * 10**9}\n'
+
 
 class SyslogNg:
-    heading = "syslog-ng"
+    recipe = SYSLOG_NG
+    old_output = SYSLOG_NG.output  # it sends the same keys
     variable = "SYSLOG_NG"
     select = "SELECT message FROM logs"
     arguments = ["--foreground", "--stderr", "--no-caps", "--cfgfile=HOME/agent.conf",
@@ -56,28 +66,38 @@ source s_src { file("INPUT" flags(no-parse) follow-freq(0.1)); };
     def line(text):
         return text + "\n"
 
+    dated_source = source.replace("no-parse", "syslog-protocol")
 
-@pytest.fixture(params=[Telegraf, SyslogNg], ids=lambda agent: agent.heading)
+    @staticmethod
+    def dated_line(second):
+        return f"<14>1 {time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(second))} web app - - - {second}\n"
+
+
+@pytest.fixture(params=[Telegraf, SyslogNg], ids=lambda agent: agent.recipe.heading)
 def agent(request):
     if not os.environ.get(request.param.variable):
-        pytest.skip(f"{request.param.variable} does not name the program of {request.param.heading}")
+        pytest.skip(f"{request.param.variable} does not name the program of {request.param.recipe.heading}")
     return request.param
 
 
 @pytest.fixture
 def start_agent(agent, home):
-    """Creates the guide's table, and starts the agent. Returns the file that it follows."""
+    """Starts the agent, in place of one that runs, and by default creates the guide's table. Returns the
+    file that the agent follows."""
     processes = []
 
-    def start(node):
-        section = GUIDE.split(f"\n## {agent.heading}\n")[1].split("\n## ")[0]
-        table, output, _ = re.findall(r"```\w+\n(.*?)```", section, re.S)
-        assert "localhost:4001" in output
-        node.client.must(table)
-        path = home / "input"
+    def start(node, through=None, schema=agent.recipe.schema, source=agent.source,
+              output=agent.recipe.output):
+        for process in processes:
+            process.terminate()
+            process.wait()
+        if schema:
+            node.client.must(schema)
+        path = home / f"input{len(processes)}"
         path.touch()
+        assert "localhost:4001" in output
         (home / "agent.conf").write_text(
-            agent.source.replace("INPUT", str(path)) + output.replace("localhost:4001", node.address))
+            source.replace("INPUT", str(path)) + output.replace("localhost:4001", (through or node).address))
         arguments = [each.replace("HOME", str(home)) for each in agent.arguments]
         processes.append(subprocess.Popen([os.environ[agent.variable], *arguments], cwd=home,
                                           env={**os.environ, "no_proxy": "*"}))
@@ -97,6 +117,173 @@ def append_lines(agent, path, stop):
             texts.append(f'event {len(texts)} in "Zürich"')
             file.write(agent.line(texts[-1]))
     return texts
+
+
+class Relay(HttpService):
+    """Passes requests on to a node. The first ones meet `faults`: "lose" passes one on and loses its
+    response, and a status answers in place of the node."""
+
+    def __init__(self, node, *faults):
+        self.faults, self.sizes = list(faults), []
+        relay = self
+
+        class Handler(QuietHandler):
+            def read_body(self):
+                if length := self.headers["Content-Length"]:
+                    return self.rfile.read(int(length))
+                body = b""
+                while size := int(self.rfile.readline(), 16):
+                    body += self.rfile.read(size + 2)[:size]
+                self.rfile.readline()
+                return body
+
+            def do_POST(self):
+                body = self.read_body()
+                relay.sizes.append(len(body))
+                status = fault = relay.faults.pop(0) if relay.faults else None
+                if not isinstance(fault, int):
+                    headers = {"Content-Encoding": self.headers.get("Content-Encoding", "identity")}
+                    status = node.new_client().send("POST", self.path, body, headers).status
+                if fault == "lose":
+                    self.close_connection = True
+                    return
+                self.send_response(status)
+                self.send_header("Content-Length", "0")
+                self.end_headers()
+
+        super().__init__(Handler)
+
+
+@pytest.fixture
+def make_relay(request):
+    def make(*arguments):
+        relay = Relay(*arguments)
+        request.addfinalizer(relay.close)
+        return relay
+
+    return make
+
+
+def append(path, text):
+    with open(path, "a", encoding="utf-8") as file:
+        file.write(text)
+
+
+def texts_before_the_end(agent, node, path):
+    """All rows up to a last line that this appends. An agent keeps the order, so none can follow."""
+    append(path, agent.line("end"))
+    eventually(lambda: node.client.column(agent.select + " ORDER BY seq DESC LIMIT 1") == ["end"], within=120)
+    assert node.client.queue_report()["dead_letters"] == 0
+    return node.client.column(agent.select + " ORDER BY seq")[:-1]
+
+
+def test_burst_of_equal_events_survives_lost_responses(agent, start_agent, start_node, make_relay):
+    node = start_node()
+    relay = make_relay(node, "lose", None, "lose", 503, 504, 504, 504, 504, None, "lose")
+    path = start_agent(node, through=relay)
+    append(path, agent.line("pulse") * 10_000)
+    assert texts_before_the_end(agent, node, path) == ["pulse"] * 10_000
+    assert not relay.faults
+
+
+def test_burst_of_equal_events_survives_a_kill(agent, start_agent, start_node):
+    node = start_node()
+    path = start_agent(node)
+    append(path, agent.line("pulse") * 20_000)
+    eventually(lambda: node.client.value(f"SELECT count(*) FROM {agent.recipe.table}"), within=60, every=0.01)
+    node.kill()
+    append(path, agent.line("pulse") * 20_000)
+    time.sleep(1)  # the agent's connections are refused
+    node.start()
+    assert texts_before_the_end(agent, node, path) == ["pulse"] * 40_000
+
+
+def test_rows_of_a_wrong_clock_get_the_nodes_time(agent, start_agent, start_node):
+    node, now = start_node(), int(time.time())
+    seconds = [1, now // 10**6 - 10, now - 86400, now + 3650 * 86400]
+    append(start_agent(node, source=agent.dated_source), "".join(map(agent.dated_line, seconds)))
+    query = f"SELECT sent, at BETWEEN {now} AND unixepoch() + 1 FROM {agent.recipe.table} ORDER BY seq"
+    eventually(lambda: len(node.client.rows(query)) == len(seconds), within=60)
+    assert node.client.rows(query) == [[second, second != now - 86400] for second in seconds]
+
+
+@pytest.mark.parametrize("agent", [SyslogNg], indirect=True, ids=["syslog-ng"])
+def test_messages_without_a_year_can_get_the_agents_time(agent, start_agent, start_node):
+    node, now, [port] = start_node(), int(time.time()), free_ports(1)
+    start_agent(node, source=f"""@version: 3.38
+source s_src {{ network(ip("{HOST}") port({port}) use-dns(no) keep-timestamp(no)); }};""")
+
+    def has_sent():
+        with socket.socket() as connection:
+            return (connection.connect_ex((HOST, port)) == 0
+                    and connection.send(b"<14>Jan  1 00:00:05 device app: booted\n"))
+
+    eventually(has_sent, within=60)
+    assert eventually(lambda: node.client.column("SELECT at FROM logs"), within=60)[0] >= now
+
+
+@pytest.mark.parametrize("agent", [SyslogNg], indirect=True, ids=["syslog-ng"])
+def test_long_messages_go_in_small_batches(agent, start_agent, start_node, make_relay):
+    node = start_node()
+    relay = make_relay(node)
+    path = start_agent(node, through=relay)
+    append(path, agent.line("x" * 20_000) * 500)
+    assert len(texts_before_the_end(agent, node, path)) == 500
+    assert max(relay.sizes) < 2 * MEBI
+
+
+def test_table_is_migrated_while_the_agent_sends(agent, start_agent, start_node, home):
+    node, began, table = start_node(), int(time.time()), agent.recipe.table
+    path = start_agent(node, schema=OLD_SCHEMAS[table], output=agent.old_output)
+
+    def wait_for_more_rows():
+        before = len(node.client.rows(agent.select))
+        eventually(lambda: len(node.client.rows(agent.select)) > before + 200, within=60, every=0.1)
+
+    stop = Event()
+    with ThreadPoolExecutor(1) as pool:
+        written = pool.submit(append_lines, agent, path, stop)
+        try:
+            wait_for_more_rows()
+            assert "error" not in agent.recipe.migrate(node, home)
+            wait_for_more_rows()
+        finally:
+            stop.set()
+    assert texts_before_the_end(agent, node, path) == written.result()
+    path = start_agent(node, schema=None)
+    append(path, agent.line("pulse") * 1000)
+    eventually(lambda: ["pulse"] in node.client.rows(agent.select), within=60)
+    assert texts_before_the_end(agent, node, path) == written.result() + ["end"] + ["pulse"] * 1000
+    assert node.client.value(f"SELECT min(at = sent AND at >= {began}) FROM {table}")
+
+
+def test_agent_waits_until_the_job_frees_the_disk(agent, start_agent, home, request):
+    """A trigger counts the rows, because the job deletes them."""
+    jobs, table, count = home / "jobs.json", agent.recipe.table, 80_000
+    jobs.write_text("[]")
+    mount_small(home / "disk")
+    request.addfinalizer(lambda: unmount(home / "disk"))
+    node = Member(home / "disk/node", "-jobs", str(jobs))
+    request.addfinalizer(node.kill)
+    node.start()
+    path = start_agent(node)
+    node.client.must("CREATE TABLE stored(count)", "INSERT INTO stored VALUES(0)", f"""
+        CREATE TRIGGER counts AFTER INSERT ON {table} BEGIN UPDATE stored SET count = count + 1; END""")
+    append(path, agent.line("x" * 1000) * count)
+    eventually(lambda: "disk is full" in node.log(), within=120)
+    sql = agent.recipe.job["sql"].replace("-30 days", "-1 seconds")
+    jobs.write_text(json.dumps([{**agent.recipe.job, "every": "1s", "sql": sql}]))
+    node.signal(signal.SIGHUP)
+
+    def has_all_rows():
+        report = node.client.queue_report()
+        if report["dead_letters"] and not report["depth"]:  # a large batch that did not fit
+            assert all("disk is full" in each["error"] for each in report["dead_letter_summary"])
+            node.client.send("POST", "/db/queue/failed?all")
+        return node.client.value("SELECT count FROM stored") >= count
+
+    eventually(has_all_rows, within=300)
+    assert node.client.value("SELECT count FROM stored") == count
 
 
 @pytest.mark.parametrize("victim", ["leader", "own_node"])

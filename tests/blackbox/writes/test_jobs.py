@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from disk import MEBI, mount_small, unmount
+from disk import MEBI, Ballast, mount_small, unmount
 from node import ROOT, eventually
 
 GUIDE = (ROOT / "docs/guides/jobs.md").read_text()
@@ -20,13 +20,8 @@ SCHEMA = "".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines()
 EXPIRE, ROLLUP = ({**json.loads(text)[0], "every": "1s"}
                   for text in re.findall(r"```json\n(.*?)```", GUIDE, re.S))
 [AFTER_ROLLUP] = re.findall(r"`(AND [^`]+)`", GUIDE)
-AGENTS_GUIDE = (ROOT / "docs/guides/agents.md").read_text()
-# A row as each agent sends it, by its time and number.
-AGENT_ROWS = {
-    "Telegraf": lambda at, n: {"name": "cpu", "timestamp": at * 1000,
-                               "tags": {"host": n}, "fields": {"idle": 1}},
-    "syslog-ng": lambda at, n: {"id": f"a@{n:016x}", "host": "web", "message": "line",
-                                "time": time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(at))}}
+LIMIT = int(re.search(r"LIMIT (\d+)", EXPIRE["sql"])[1])
+PAGES_OF_A_RUN = int(re.search(r"at or below ([\d,]+)", GUIDE)[1].replace(",", ""))
 SECONDS = int(os.environ.get("JOBS_SECONDS", 20))
 OLD_ROWS = "INSERT INTO readings(at, value) SELECT value, 1 FROM generate_series(1, {})"
 
@@ -65,27 +60,16 @@ def test_recipes_expire_and_sum_rows(start_node, jobs):
     assert status["last_success"] and not status["error"]
 
 
-@pytest.mark.parametrize("heading", AGENT_ROWS)
-def test_table_and_job_of_an_agent_stop_growing(start_node, jobs, heading):
-    section = AGENTS_GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    table, output, job = re.findall(r"```\w+\n(.*?)```", section, re.S)
-    [path], [job] = re.findall(r"/db/rows/\w+", output), json.loads(job)
-    node = start_node(*jobs({**job, "every": "1s"}))
-    node.client.must(table)
-    assert "SCAN" not in str(node.client.rows("EXPLAIN QUERY PLAN " + job["sql"]))
-    now, pages = int(time.time()), []
-
-    def send(rows):
-        reply = node.client.send("POST", path + "?wait", json.dumps(rows))
-        assert reply.status == 200 and "error" not in reply.text, reply.text
-
-    send([AGENT_ROWS[heading](now, 0)] * 2)  # a repetition
-    for round in range(3):
-        send([AGENT_ROWS[heading](now - 31 * 86400, round * 3000 + n) for n in range(3000)])
-        eventually(lambda: node.client.value("SELECT count(*) FROM " + path.split("/")[-1]) == 1)
-        pages.append(node.client.value("PRAGMA page_count"))
-    assert pages[2] <= pages[0] * 1.1
-    assert not node.client.status(f"jobs.{job['name']}.warning")
+def test_rows_have_the_nodes_time_and_survive_a_new_column(start_node, jobs):
+    node = start_node(*jobs(EXPIRE, ROLLUP))
+    node.client.must(*SCHEMA)
+    began = int(time.time())
+    node.client.send("POST", "/db/rows/readings?wait", [{"value": 1}] * 6000)
+    node.client.must("ALTER TABLE readings ADD COLUMN site", OLD_ROWS.format(1))
+    node.client.send("POST", "/db/rows/readings?wait", [{"value": 1}, {"value": 1, "site": "north"}])
+    eventually(lambda: node.client.value("SELECT total(count) FROM minutes WHERE at > 0") == 6002)
+    eventually(lambda: count(node) == 6002)
+    assert node.client.value("SELECT min(at) FROM readings") >= began
 
 
 @pytest.mark.parametrize("sql, warning", [
@@ -130,7 +114,9 @@ def test_missed_run_is_made_up_once(start_node, jobs, end):
 @pytest.mark.slow
 def test_database_stops_growing_under_senders_at_full_speed(start_node, jobs):
     age = max(SECONDS // 10, 3)
-    node = start_node(*jobs({**EXPIRE, "sql": EXPIRE["sql"].replace("30 days", f"{age} seconds")}))
+    sql = EXPIRE["sql"].replace("30 days", f"{age} seconds")
+    sql = sql.replace(f"LIMIT {LIMIT}", f"LIMIT {PAGES_OF_A_RUN // 2}")  # as advised for such senders
+    node = start_node(*jobs({**EXPIRE, "sql": sql}))
     node.client.must(*SCHEMA)
     end = time.time() + SECONDS
 
@@ -217,6 +203,40 @@ def test_ingest_resumes_on_a_full_disk(start_node, small_disk, jobs):
     node.signal(signal.SIGHUP)
     eventually(lambda: node.client.value("SELECT seq FROM sqlite_sequence") == accepted, within=60)
     eventually(lambda: node.client.queue(rows, "wait").status == 200)
+
+
+@pytest.fixture
+def large_disk(home):
+    mount_small(home / "disk", 600)
+    yield home / "disk"
+    unmount(home / "disk")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("random_indexes", [3, PAGES_OF_A_RUN // LIMIT - 2])
+def test_job_frees_a_full_disk_despite_indexes_on_random_keys(start_node, large_disk, jobs, random_indexes):
+    """The second case has the most indexes that the guide allows. Each has more pages than a run has rows."""
+    node = start_node(*jobs(), directory=large_disk / "node")
+    keys = [f"key{number}" for number in range(random_indexes)]
+    node.client.must(
+        *SCHEMA, *(f"ALTER TABLE readings ADD COLUMN {key}" for key in keys),
+        f"""INSERT INTO readings(at, {", ".join(keys)})
+            SELECT iif(value <= 5000, 1, unixepoch()){", randomblob(160)" * len(keys)}
+            FROM generate_series(1, 70000)""",
+        *(f"CREATE INDEX readings_{key} ON readings({key})" for key in keys))
+    node.restart()  # which empties the WAL
+    Ballast(large_disk).fill(leave=24 * MEBI)
+
+    def insert(rows):
+        sql = f"INSERT INTO readings(at, value) SELECT 2, zeroblob(3900) FROM generate_series(1, {rows})"
+        return node.client.execute([sql]).text
+
+    assert any("no rows can be added" in insert(100) for _ in range(5000))
+    jobs(EXPIRE)
+    node.signal(signal.SIGHUP)
+    eventually(lambda: count(node) == 65000 or node.client.status("jobs.expire.error"), within=120)
+    assert not node.client.status("jobs.expire.error")
+    eventually(lambda: "error" not in insert(1))
 
 
 @pytest.mark.slow
