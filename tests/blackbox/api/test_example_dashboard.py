@@ -1,17 +1,21 @@
 """examples/dashboard, as a new user runs it."""
 
+import json
 import os
 import select
 import shutil
 import signal
 import socket
 import subprocess
+import time
 import urllib.error
 import urllib.request
-from contextlib import suppress
+from contextlib import closing, suppress
+from http.client import HTTPException
 
 import pytest
 
+from client import Client
 from node import HOST, ROOT, RQLITED, eventually, free_ports
 
 pytestmark = pytest.mark.slow
@@ -85,6 +89,42 @@ def test_chart_goes_on_when_the_leader_is_killed(start, browser, home):
     browser.open("about:blank")
     os.killpg(example.pid, signal.SIGINT)
     assert end(example, home) == (0, "")
+
+
+def test_each_reading_is_counted_once_across_a_kill(start):
+    ports = free_ports(7)
+    url = first_line(start(ports)).split()[1]
+
+    def post(path, body):
+        """Through any node that answers."""
+        for port in ports[1:4]:
+            with suppress(OSError, HTTPException), closing(Client(HOST, port)) as client:
+                if (reply := client.send("POST", path, body)).status == 200 and "error" not in reply.text:
+                    return reply.results
+
+    def is_true(sql):
+        results = post("/db/query", [sql])
+        return results and results[0]["values"][0][0]
+
+    def has_killed_the_leader():
+        with suppress(urllib.error.HTTPError):
+            return urllib.request.urlopen(
+                urllib.request.Request(url + "kill-leader", b"", {"Origin": url.rstrip("/")}))
+
+    eventually(lambda: is_true("SELECT count(*) > 200 FROM readings"), within=60)
+    eventually(has_killed_the_leader, within=60)
+    after = int(time.time()) + 2
+    eventually(lambda: is_true(f"""SELECT count(*) = 200 * ({after} - min(time) + 1) FROM readings
+                                   WHERE time <= {after}"""), within=120)
+
+    # A reading that arrives expired outlasts a run of the job until the rollup has counted it.
+    _, expire = json.loads((ROOT / "examples/dashboard/jobs.json").read_text())
+    late = "INSERT OR IGNORE INTO readings(time, sensor, celsius) VALUES(60, 0, 20)"
+    eventually(lambda: post("/db/execute?transaction", [late, expire["sql"]]), within=60)
+    eventually(lambda: is_true("SELECT min(time) > 60 FROM readings"), within=60)
+    assert eventually(lambda: post("/db/query", ["SELECT count FROM minutes WHERE time = 60"]))[0]["values"]
+    eventually(lambda: is_true("""SELECT (SELECT total(count) FROM minutes WHERE time > 60) = count(*)
+                                  FROM readings WHERE id <= (SELECT max(last_id) FROM minutes)"""))
 
 
 def test_other_pages_cannot_kill_and_sigterm_stops_the_nodes(start, home):
