@@ -61,6 +61,7 @@ def test_changed_members_get_the_database_of_the_sound_one(stopped, changed):
     await_right_rows(nodes)
     assert scrub(nodes[0]) == NOTHING
     assert nodes[0].log().count("replaces its database") == 1
+    assert nodes[0].log().count("fetching the snapshot") == 1
 
 
 def test_suspicion_outlasts_a_restart(stopped):

@@ -152,9 +152,11 @@ bool Applier::work_on_machine() {
   }
   Status status = apply_waiting();
   expire_waiting();
-  listener_.on_look();
+  const bool is_asked = is_asked_to_install();
+  // The listener would judge a database that is about to be replaced, and request another one.
+  if (!is_asked) listener_.on_look();
   // If the request has come meanwhile, the next call commits the round first.
-  const bool installs = !machine_.is_round_open() && is_asked_to_install();
+  const bool installs = !machine_.is_round_open() && is_asked;
   if (is_held_up(status) && !installs && !is_stopping()) return true;
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
