@@ -11,20 +11,13 @@
 
 namespace rqlite::rqlited {
 
-// Another program may change the database of a stopped node, and the log knows nothing of that.
-// Without a checksum, a copy of the file looks the same. A member with such a *suspect* database
-// serves no client until one of these has happened:
-//
-// - It has got the database of a leader that is no suspect.
-// - It leads, and a majority has the same rows, while no member that answers has others.
-// - The operator has deleted its mark.
-//
-// So suspects never outvote a sound member. A mark on disk keeps the suspicion over a restart.
+// suspicion.h says when a member's database is a suspect, and how that ends.
 
 // Call this before the store opens. A node without other members only logs a warning.
 Result<bool> has_suspect_database(FileSystem& files, const snapshot::DatabaseFiles& paths);
 
-// Blocks until the database is no suspect any more. Fails if a stop is requested.
+// Blocks until the database is no suspect any more. Fails if a stop is requested. If the wait
+// depends on the operator, it tells the service manager that the node has started.
 Status clear_suspicion(port::Cluster& cluster, scrub::Scrubber& scrubber, const Clock& clock,
                        const std::stop_token& stop);
 

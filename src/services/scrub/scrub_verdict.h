@@ -40,6 +40,12 @@ inline constexpr std::string_view kDigestPath = "/peer/2/digest";
 // POST the names of tables in which the member differs from the others: it replaces its database.
 inline constexpr std::string_view kDamagePath = "/peer/2/damage";
 
+// A suspect member's request to the leader. POST: compares the sender's database with the leader's,
+// in steps behind the index "since". The answer is one of the two words. Unknown up to 0.7.0.
+inline constexpr std::string_view kComparePath = "/peer/2/compare";
+inline constexpr std::string_view kEqualAnswer = "equal";
+inline constexpr std::string_view kDifferentAnswer = "different";
+
 Bytes encode(const execution::ContentDigest& digest);
 std::optional<execution::ContentDigest> decode_content_digest(BytesView bytes);
 

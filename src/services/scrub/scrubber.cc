@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "services/scrub/scrub_verdict.h"
+#include "storage/execution/scrub_header.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::scrub {
@@ -24,6 +25,7 @@ constexpr int kTries = 20;
 constexpr auto kTryAgainAfter = 100ms;
 constexpr std::size_t kDigestBytesMax = 16 << 20;
 constexpr auto kReplaceTimeout = 10s;
+constexpr auto kComparisonTimeout = 1h;
 // The pause after a part is at least this many times as long as the work on it.
 constexpr int kPauseShare = 2;
 
@@ -60,6 +62,7 @@ Scrubber::Scrubber(replica::Store& store, net::Client& client, const Clock& cloc
 void Scrubber::add_routes(peer::Routes& routes) {
   routes.add("GET", kDigestPath, std::bind_front(send_digest, std::ref(store_)));
   routes.add("POST", kDamagePath, std::bind_front(replace_database, std::ref(store_)));
+  routes.add("POST", kComparePath, std::bind_front(&Scrubber::answer_member, this));
 }
 
 void Scrubber::stop() {
@@ -72,9 +75,42 @@ void Scrubber::work() {
   jobs_->refuse_all();
 }
 
-void Scrubber::begin(Done done, bool repairs) {
-  jobs_->post([this, done, repairs] { done(run(repairs)); },
-              [done] { done(membership::stopping()); });
+void Scrubber::begin(Done done) {
+  jobs_->post([this, done] { done(run()); }, [done] { done(membership::stopping()); });
+}
+
+void Scrubber::compare_all(Done done) {
+  jobs_->post([this, done] { done(confirm_own_data()); }, [done] { done(membership::stopping()); });
+}
+
+Result<bool> Scrubber::compare_with_leader(const std::string& address,
+                                           const std::function<bool()>& gives_up) {
+  // Steps that were in the log at the start have read the file as it was before.
+  const raft::Index since = store_.consensus().log_end_at_start();
+  std::vector<net::Call> calls;
+  calls.push_back({.address = address,
+                   .method = "POST",
+                   .target = std::string(kComparePath) + "?since=" + since.to_string(),
+                   .headers = make_headers_(),
+                   .timeout = kComparisonTimeout});
+  const std::vector<net::CallResult> results =
+      peer::fetch_all(client_, std::move(calls), kDigestBytesMax, kComparisonTimeout, gives_up);
+  const Result<net::ClientResponse>& response = results.front().response;
+  if (!response.ok()) return response.error();
+  if (response->status == 200) return response->body == kEqualAnswer;
+  return peer::failure_of(response->status, response->headers, response->body);
+}
+
+void Scrubber::answer_member(net::Request request, std::shared_ptr<net::Reply> reply) {
+  const auto member = peer::sender_of(request);
+  const auto since = peer::number_of(request, "since");
+  if (!member || !since) return reply->send(peer::bad_request("there is no such member or index"));
+  const auto answer = [reply](const Result<bool>& is_equal) {
+    if (!is_equal.ok()) return reply->send(peer::failure(is_equal.error()));
+    reply->send(peer::content(Bytes(*is_equal ? kEqualAnswer : kDifferentAnswer)));
+  };
+  jobs_->post([=, this] { answer(has_own_data(*member, raft::Index(*since))); },
+              [answer] { answer(membership::stopping()); });
 }
 
 Scrubber::Report Scrubber::report() {
@@ -82,15 +118,19 @@ Scrubber::Report Scrubber::report() {
   return report_;
 }
 
-Status Scrubber::run(bool repairs) {
-  RETURN_IF_ERROR(store_.database().may_write());
-  const TimePoint began = clock_.now();
+void Scrubber::prepare() {
   members_ = store_.member().membership();
   asked_.clear();
   damaged_.clear();
   for (const auto& [id, entry] : members_.entries()) {
     if (id != store_.member().raft_id()) asked_.insert(id);
   }
+}
+
+Status Scrubber::run() {
+  RETURN_IF_ERROR(store_.database().may_write());
+  const TimePoint began = clock_.now();
+  prepare();
   {
     MutexLock lock(mutex_);
     report_.is_running = true;
@@ -104,15 +144,22 @@ Status Scrubber::run(bool repairs) {
   Bytes from;
   while (status.ok()) {
     const TimePoint part_began = clock_.now();
-    status = read_part(from);
-    if (!status.ok() || from.empty()) break;
+    const Result<Part> part = read_part(from);
+    if (!part.ok()) {
+      status = part.error();
+      break;
+    }
+    const ScrubVerdict verdict = compare(part->digests, store_.member().raft_id());
+    note(verdict);
+    from = verdict.next;
+    if (from.empty()) break;
     const Nanos took = clock_.now() - part_began;
     if (!pause_->sleep(std::max<Nanos>(options_.part_interval, kPauseShare * took))) {
       status = membership::stopping();
     }
   }
   const bool is_whole = status.ok();
-  if (is_whole) status = repairs ? conclude() : check_all_agree();
+  if (is_whole) status = conclude();
   MutexLock lock(mutex_);
   report_.is_running = false;
   report_.runs++;
@@ -122,22 +169,69 @@ Status Scrubber::run(bool repairs) {
   return status;
 }
 
-Status Scrubber::read_part(Bytes& from) {
+Status Scrubber::confirm_own_data() {
+  prepare();
+  Result<Comparison> comparison = compare_asked();
+  if (!comparison.ok()) return comparison.error();
+  if (comparison->has_difference) return {Code::kFailed, "the members differ"};
+  if (!has_sound_majority()) return {Code::kFailed, "too few members answer"};
+  confirmed_ = std::move(*comparison);
+  return {};
+}
+
+Result<bool> Scrubber::has_own_data(raft::RaftId member, raft::Index since) {
+  const Status unsound(Code::kUnavailable, "the leader's own database may differ");
+  if (store_.member().is_damaged()) return unsound;
+  if (confirmed_.first_step > since && confirmed_.equal.contains(member)) return true;
+  prepare();
+  if (!asked_.contains(member)) return Status(Code::kInvalid, "there is no such member");
+  asked_ = {member};
+  const Result<Comparison> comparison = compare_asked();
+  if (!comparison.ok()) return comparison.error();
+  if (store_.member().is_damaged()) return unsound;
+  if (comparison->has_difference) return false;
+  if (comparison->equal.contains(member)) return true;
+  return Status(Code::kUnavailable, "the leader got no digest from this node");
+}
+
+Result<Scrubber::Comparison> Scrubber::compare_asked() {
+  Comparison comparison;
+  const Result<Part> header = read_part(execution::position_behind(execution::kHeaderTable));
+  if (!header.ok()) return header.error();
+  comparison.first_step = header->at;
+  const auto is_of_header = [](const execution::ContentDigest& digest) {
+    return !digest.tables.empty() && digest.tables.front().table == execution::kHeaderTable;
+  };
+  const raft::RaftId self = store_.member().raft_id();
+  for (const auto& [id, digest] : header->digests) {
+    // A suspect with a release that does not know the step replaces its database in any case.
+    if (is_of_header(digest) && digest != header->digests.at(self))
+      comparison.has_difference = true;
+  }
+  for (Bytes from; !comparison.has_difference && !asked_.empty();) {
+    const Result<Part> part = read_part(from);
+    if (!part.ok()) return part.error();
+    const execution::ContentDigest& own = part->digests.at(self);
+    comparison.has_difference =
+        std::ranges::any_of(part->digests, [&own](const auto& each) { return each.second != own; });
+    from = own.next;
+    if (from.empty()) break;
+  }
+  if (!comparison.has_difference) comparison.equal = asked_;
+  return comparison;
+}
+
+Result<Scrubber::Part> Scrubber::read_part(BytesView from) {
   Status status;
   for (int i = 0; i < kTries; i++) {
     const Result<raft::Index> at = put_step(from);
     if (!at.ok()) return at.error();
     Result<execution::ContentDigest> own = read_own(*at);
     if (own.ok()) {
-      Digests digests;
-      digests.emplace(store_.member().raft_id(), std::move(*own));
-      ask_others(*at, digests);
-      const ScrubVerdict verdict = compare(digests, store_.member().raft_id());
-      note(verdict);
-      from = verdict.next;
-      MutexLock lock(mutex_);
-      report_.parts++;
-      return {};
+      Part part{*at, {}};
+      part.digests.emplace(store_.member().raft_id(), std::move(*own));
+      ask_others(*at, part.digests);
+      return part;
     }
     status = own.error();
     if (!pause_->sleep(kTryAgainAfter)) return membership::stopping();
@@ -177,16 +271,20 @@ void Scrubber::ask_others(raft::Index at, Digests& digests) {
     if (response.ok() && response->status == 200) digest = decode_content_digest(response->body);
     if (digest) {
       digests.emplace(ids[i], std::move(*digest));
-      continue;
+    } else {
+      asked_.erase(ids[i]);
     }
-    asked_.erase(ids[i]);
-    MutexLock lock(mutex_);
-    report_.left_out.push_back(name_of(ids[i]));
   }
 }
 
 void Scrubber::note(const ScrubVerdict& verdict) {
   MutexLock lock(mutex_);
+  report_.parts++;
+  report_.left_out.clear();
+  for (const auto& [id, entry] : members_.entries()) {
+    if (id != store_.member().raft_id() && !asked_.contains(id))
+      report_.left_out.push_back(name_of(id));
+  }
   for (const auto& [id, tables] : verdict.damaged) {
     damaged_[id].insert(tables.begin(), tables.end());
     report_.damaged[name_of(id)].insert(tables.begin(), tables.end());
@@ -203,11 +301,6 @@ bool Scrubber::has_sound_majority() const {
     if (entry.votes && answered && !damaged_.contains(id)) sound_voters++;
   }
   return 2 * sound_voters > members_.voters();
-}
-
-Status Scrubber::check_all_agree() {
-  if (!damaged_.empty() || !report().disputed.empty()) return {Code::kFailed, "the members differ"};
-  return has_sound_majority() ? Status() : Status(Code::kFailed, "too few members answer");
 }
 
 Status Scrubber::conclude() {

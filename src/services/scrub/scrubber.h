@@ -35,6 +35,9 @@ namespace rqlite::scrub {
 // their state right after that entry, and the leader compares the digests. A member that does not
 // answer is left out of the rest. Pauses between the parts bound the load.
 //
+// A *comparison* tells whether a suspect member has the leader's data. It reads the same parts,
+// but without pauses, because that member serves no client meanwhile. It repairs nothing.
+//
 // A single node reads its database in the same way, for damage that SQLite itself finds.
 //
 // Thread-safe. Works on its own thread, "scrub-leader".
@@ -69,12 +72,18 @@ class Scrubber {
            std::function<net::HeaderFields()> make_headers, Options options);
   ~Scrubber() { stop(); }
 
-  // Lets the leader's scrubber reach this member.
+  // Lets the scrubbers of other members reach this one.
   void add_routes(peer::Routes& routes);
 
   // Starts a run once the earlier ones have ended. kNotLeader: another node leads.
-  // Without `repairs`, it only checks that a majority answers, and that all answers are equal.
-  void begin(Done done, bool repairs = true);
+  void begin(Done done);
+  // Likewise, a comparison of all members, for a leader that is a suspect. Ok: a majority of the
+  // voters has this node's data, and no member that answers has other data.
+  void compare_all(Done done);
+  // Whether the leader at `address` finds this node's data equal to its own. Blocks the caller
+  // until the comparison has ended, or `gives_up` returns true.
+  Result<bool> compare_with_leader(const std::string& address,
+                                   const std::function<bool()>& gives_up);
   // Cancels all runs.
   void stop();
   [[nodiscard]] Report report() EXCLUDES(mutex_);
@@ -82,19 +91,37 @@ class Scrubber {
  private:
   using Digests = std::map<raft::RaftId, execution::ContentDigest>;
 
+  // The digests of one part, including this node's.
+  struct Part {
+    raft::Index at;
+    Digests digests;
+  };
+  // The members that have this node's data, as found in steps from `first_step` on.
+  struct Comparison {
+    raft::Index first_step;
+    std::set<raft::RaftId> equal;
+    bool has_difference = false;
+  };
+
   void work();
-  Status run(bool repairs) EXCLUDES(mutex_);
-  // Compares the part that begins at `from`, and sets `from` to the next one.
-  Status read_part(Bytes& from) EXCLUDES(mutex_);
+  // Reads the membership, and lets the run ask all other members.
+  void prepare();
+  Status run() EXCLUDES(mutex_);
+  Status confirm_own_data();
+  void answer_member(net::Request request, std::shared_ptr<net::Reply> reply);
+  Result<bool> has_own_data(raft::RaftId member, raft::Index since);
+  // Compares the members in `asked_` with this node, up to the first difference.
+  Result<Comparison> compare_asked();
+  // Removes the members that do not answer from `asked_`.
+  Result<Part> read_part(BytesView from);
   Result<raft::Index> put_step(BytesView from);
   Result<execution::ContentDigest> read_own(raft::Index at);
-  void ask_others(raft::Index at, Digests& digests) EXCLUDES(mutex_);
+  void ask_others(raft::Index at, Digests& digests);
   void note(const ScrubVerdict& verdict) EXCLUDES(mutex_);
   // Makes members that differ replace their databases; voters only if the others are a majority
   // without them. The leader sends the new databases, so nobody gets one from a leader that differs
   // and has to stay.
   Status conclude() EXCLUDES(mutex_);
-  Status check_all_agree() EXCLUDES(mutex_);
   [[nodiscard]] bool has_sound_majority() const;
   Status replace(raft::RaftId member, const std::set<std::string>& tables);
   [[nodiscard]] std::string name_of(raft::RaftId member) const;
@@ -111,6 +138,9 @@ class Scrubber {
   replica::Membership members_;
   std::set<raft::RaftId> asked_;  // other members that have answered so far
   std::map<raft::RaftId, std::set<std::string>> damaged_;
+  // Used by the thread. The comparison that has confirmed this node's data, so that the other
+  // members need none of their own.
+  Comparison confirmed_;
 
   Mutex mutex_;
   Report report_ GUARDED_BY(mutex_);

@@ -16,6 +16,7 @@
 #include "common/base/thread.h"
 #include "common/sql/scanner.h"
 #include "storage/command/result.h"
+#include "storage/execution/scrub_header.h"
 #include "storage/sqlite/text/sql_writer.h"
 
 namespace rqlite::execution {
@@ -54,6 +55,9 @@ class Digester {
     Error error;
     if (position.table.empty()) {
       error = read_schema();
+    } else if (position.table == kHeaderTable) {
+      error = read_header();
+      if (error.ok()) return std::move(digest_);
     } else if (!position.key.empty()) {
       error = read_table(position.table, position.key);
     }
@@ -115,6 +119,20 @@ class Digester {
                   add_row(row);
                   return true;
                 });
+  }
+
+  Error read_header() {
+    digest_.tables.push_back({std::string(kHeaderTable)});
+    row_.values.clear();
+    for (const std::string_view sql : {"PRAGMA main.user_version", "PRAGMA main.application_id"}) {
+      const Error error = read(sql, {}, [this](const Statement& row) {
+        pack_into(row_, row.column(0));
+        return false;
+      });
+      if (!error.ok()) return error;
+    }
+    digest_.tables.back().hash = XXH3_64bits(row_.values.data(), row_.values.size());
+    return {};
   }
 
   // Skips virtual tables, which keep their data in other tables.

@@ -4,13 +4,15 @@ import http.client
 import json
 import re
 import signal
+import sqlite3
 import time
+from contextlib import closing
 
 import pytest
 
 from guards import BCRYPT_OF_SECRET, basic, user
 from members import INSERT, TABLE, Nodes, ids
-from node import eventually
+from node import eventually, launch
 
 # Leaving.
 
@@ -281,3 +283,23 @@ def test_read_only_node_that_missed_its_removal_has_no_leader(make_member):
         reader.signal(signal.SIGCONT)
     eventually(lambda: reader.leader_address() == "")
     assert reader.client.send("GET", "/readyz").status == 503
+
+
+# Starting. test_suspect_database.py and test_held_level.py have the other cases.
+
+
+@pytest.mark.fast_elections
+def test_suspects_that_differ_do_not_take_each_other_for_sound(make_member):
+    nodes = [first := make_member(), make_member("-join-interval", "100ms", "-join-attempts", "600",
+                                                 first=first)]
+    for node in nodes:
+        node.start()
+    first.client.must(TABLE)
+    Nodes(nodes).wait_until_equal()
+    for number, node in enumerate(reversed(nodes)):
+        assert node.stop() == 0
+        with closing(sqlite3.connect(node.data / "db.sqlite", isolation_level=None)) as database:
+            database.execute(INSERT, [number])
+    launch(nodes)
+    eventually(lambda: any("the members differ" in node.log() for node in nodes), within=60)
+    assert not any(node.is_ready() or "with that of node" in node.log() for node in nodes)

@@ -1,5 +1,6 @@
 """Another program has changed, or only touched, the database of a stopped member."""
 
+import socket
 import sqlite3
 from contextlib import closing
 
@@ -83,7 +84,51 @@ def test_cluster_starts_from_copies_of_all_its_directories(stopped, history):
         (node.data / "db.sqlite").touch()
     launch(nodes)
     await_right_rows(nodes)
-    assert any("was written to after" in node.log() for node in nodes) == (history == "0")
+    for text in "was written to after", "compares the databases of all members":
+        assert any(text in node.log() for node in nodes) == (history == "0")
+    assert not any("fetching the snapshot" in node.log() for node in nodes)
+
+
+@pytest.mark.parametrize("others_are_copies", [False, True])
+def test_copy_that_starts_late_keeps_its_database(stopped, others_are_copies):
+    nodes = stopped("-history", "0")
+    for node in nodes if others_are_copies else nodes[2:]:
+        (node.data / "db.sqlite").touch()
+    launch(nodes[:2])
+    await_right_rows(nodes[:2])
+    nodes[2].launch()
+    await_right_rows(nodes)
+    assert "keeps its database" in nodes[2].log() and "fetching the snapshot" not in nodes[2].log()
+
+
+@pytest.mark.parametrize("sql", ["PRAGMA user_version = 7", "PRAGMA application_id = 7",
+                                 "UPDATE z SET v = 0 WHERE rowid = 30"])
+def test_earlier_comparison_does_not_hide_a_change_beside_the_first_rows(stopped, sql):
+    nodes = stopped("-history", "0")
+    for node in nodes:
+        (node.data / "db.sqlite").touch()
+    launch(nodes)
+    await_right_rows(nodes)
+    nodes[0].client.must("CREATE TABLE z AS SELECT zeroblob(100000) v FROM generate_series(1, 30)")
+    nodes.wait_until_equal()
+    follower = nodes.followers()[0]
+    assert follower.stop() == 0
+    change(follower, sql)
+    follower.launch()
+    await_right_rows(nodes)
+    assert "replaces its database" in follower.log()
+
+
+def test_suspect_without_a_majority_tells_systemd_that_it_has_started(stopped, home):
+    first = stopped()[0]
+    change(first)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(str(home / "notify"))
+        manager.settimeout(60)
+        first.wrapper = ["env", f"NOTIFY_SOCKET={home / 'notify'}"]
+        first.launch()
+        assert manager.recv(100) == b"READY=1"
+    assert not first.is_ready()
 
 
 def test_operator_chooses_among_suspects_that_differ(stopped):
