@@ -87,7 +87,9 @@ Status add_to_url(RouteRequest& request, std::string_view name, const std::strin
 Status select_own_writes(RouteRequest& request, const CallContext& context) {
   if (!context.marks_tool_requests) {
     return invalid(
-        "until all members are upgraded, a range cannot tell your writes from others of your user. "
+        "until all members are upgraded and run without -cluster-level-max, a range cannot tell "
+        "your "
+        "writes from others of your user. "
         "Undo the writes one by one, the newest first, or give user to take all of that user");
   }
   request.query +=

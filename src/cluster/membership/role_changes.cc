@@ -1,9 +1,11 @@
 #include "cluster/membership/role_changes.h"
 
 #include <cstddef>
+#include <string>
 
 #include "common/base/log.h"
 #include "storage/command/level.h"
+#include "storage/command/level_hint.h"
 
 namespace rqlite::membership {
 
@@ -39,7 +41,8 @@ std::optional<Status> RoleChanges::attempt(Waiting& change) {
   if (votes && !change.votes) {
     if (membership.voters() == 1) return invalid("need at least one voter in configuration");
     if (!command::can_demote(log_.release().level)) {
-      return invalid("demoting a voter needs cluster level 7: upgrade all members");
+      return invalid("demoting a voter needs cluster level 7. " +
+                     std::string(command::kWhenLevelRises));
     }
   }
   if (change.barrier == raft::Index()) {

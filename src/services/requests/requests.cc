@@ -10,6 +10,7 @@
 #include "common/net/watch_client.h"
 #include "services/requests/run_here.h"
 #include "services/requests/statements.h"
+#include "storage/command/level_hint.h"
 #include "storage/command/request.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
@@ -256,9 +257,8 @@ Status has_level(replica::ClusterMember& self, std::uint32_t level) {
   if (self.level() >= level) return {};
   if (self.waits()) return {Code::kNoLeader, "leader not found"};
   return {Code::kUnavailable,
-          fmt::format("this request needs cluster level {}, and the cluster has level {}. It rises "
-                      "by itself when all members run this release or a later one",
-                      level, self.level())};
+          fmt::format("this request needs cluster level {}, and the cluster has level {}. {}",
+                      level, self.level(), command::kWhenLevelRises)};
 }
 
 }  // namespace rqlite::requests

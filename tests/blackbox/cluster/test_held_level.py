@@ -1,9 +1,13 @@
 """-cluster-level-max. tests/faults/test_way_back.py returns to the earlier release."""
 
+import sqlite3
+from contextlib import closing
+
 import pytest
 
 from members import INSERT, TABLE
 from node import eventually, launch, run
+from storages import Backups, directory
 
 HELD = ("-cluster-level-max", "7")
 
@@ -53,3 +57,22 @@ def test_node_with_the_flag_cannot_join_a_higher_level(make_member):
 
 def test_level_without_a_way_back_is_refused(home):
     assert "at least 4" in run("-cluster-level-max", "3", home).stderr
+
+
+def test_refusals_name_the_hold(start_node):
+    client = start_node("-cluster-level-max", "5").client
+    for reply in client.query(["SELECT current_user()"]), client.send("POST", "/db/cancel?key=k"):
+        assert "needs cluster level" in reply.text and "without -cluster-level-max" in reply.text
+
+
+@pytest.mark.parametrize("way", ["alone", "by a vote", "with a backup"])
+def test_new_cluster_begins_at_the_held_level(make_node, home, way):
+    node = make_node(*HELD)
+    if way == "by a vote":
+        node.flags += ("-bootstrap-expect", "1", "-join", node.raft_address)
+    elif way == "with a backup":
+        with closing(sqlite3.connect(home / "db.sqlite")) as database:
+            database.execute(TABLE)
+        node.flags += Backups(home).restore(directory(home))
+    node.start()
+    assert level(node) == 7

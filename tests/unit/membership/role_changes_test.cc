@@ -88,7 +88,9 @@ TEST_F(RoleChangesTest, ChangesNothingThatIsSoOrImpossible) {
 TEST_F(RoleChangesTest, DemotionNeedsLevelSeven) {
   membership_log_.raise_level(command::kSixthLevel);
   begin("two", false);
-  EXPECT_EQ(outcome_, "invalid: demoting a voter needs cluster level 7: upgrade all members");
+  EXPECT_EQ(outcome_,
+            "invalid: demoting a voter needs cluster level 7. The level rises once all members run "
+            "this release or a later one, without -cluster-level-max");
 }
 
 TEST_F(RoleChangesTest, WaitingChangeEndsWithLeadershipOrStop) {
