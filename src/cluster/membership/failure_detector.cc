@@ -101,7 +101,10 @@ std::string why_no_leader(std::chrono::nanoseconds time, raft::RaftId self,
   const replica::Membership::Entry* own = membership.find(self);
   if (own != nullptr && own->member.raft_address != address) {
     return text + "; this node is at " + address + ", and they know it at " +
-           own->member.raft_address + ": start it again with -join";
+           own->member.raft_address +
+           ". -join tells them, but only while they have a leader. If no majority of the voters is "
+           "at its old addresses, "
+           "return to those, or recover the cluster with raft/peers.json";
   }
   if (own != nullptr && !own->votes) {
     // A non-voter sends nothing by itself, and so has no connections.

@@ -86,7 +86,9 @@ TEST(WhyNoLeader, ReadOnlyNodeReportsMissingMessages) {
 TEST(WhyNoLeader, MentionsChangedAddress) {
   EXPECT_EQ(why({kSecond, kThird}, "here:2"),
             "no leader is known for 10s: 2 of 2 other voters can be reached; this node is at "
-            "here:2, and they know it at here:1: start it again with -join");
+            "here:2, and they know it at here:1. -join tells them, but only while they have a "
+            "leader. If no majority of the voters is at its old addresses, return to those, or "
+            "recover the cluster with raft/peers.json");
 }
 
 }  // namespace
