@@ -115,15 +115,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} seconds off"
+      # Of any member, because a leader without -cdc-config has none of these metrics.
       - alert: RqliteChangesWait
         expr: >-
           min_over_time(rqlite_cdc_waiting_requests[15m]) > 0
           and on (job, instance) rqlite_cdc_waiting_requests offset 15m > 0
-          and on (job, instance) increase(rqlite_cdc_requests_total[15m]) == 0
-          and on (job, instance) min_over_time(rqlite_raft_leader[15m]) == 1
+          and on (job, instance) changes(rqlite_cdc_delivered_index[15m]) == 0
+          unless on (job) increase(rqlite_cdc_requests_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "The receiver of captured changes accepts nothing from {{ $labels.instance }}"
+          summary: "The changes that {{ $labels.instance }} has captured are not delivered"
       - alert: RqliteDatabaseDiffers
         expr: increase(rqlite_database_differences_total[1d]) > 0
         labels: {severity: warning}

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/port/cluster.h"
+#include "common/base/log.h"
 #include "services/cdc/table_filter.h"
 #include "services/undo/commit/staging.h"
 #include "storage/snapshot/database_files.h"
@@ -26,7 +27,10 @@ Status CapturedChanges::open(const Options& options, const Clock& clock) {
 }
 
 void CapturedChanges::start(replica::Store& store, port::Cluster& cluster, peer::Routes& routes) {
-  cdc::add_routes(routes, service_.get());
+  cdc::add_routes(routes, service_.get(), [this] {
+    leader_captures_ = true;
+    warn_if_uncaptured();
+  });
   if (!service_) return;
   members_ = std::make_unique<cdc::ChangesOfMembers>(
       store.member().raft_id(), cluster.client(), [&store] { return store.member().membership(); },
@@ -54,12 +58,26 @@ void CapturedChanges::feed_from(replica::Store::Options& store) {
 }
 
 void CapturedChanges::set_leads(bool leads) {
-  if (service_) service_->set_leads(leads);
+  if (service_) return service_->set_leads(leads);
+  if (leads_.exchange(leads) || !leads) return;
+  has_warned_ = false;  // now the delivery stops
+  warn_if_uncaptured();
 }
 
-void CapturedChanges::on_members(const std::string& cluster_id,
-                                 const replica::Membership& members) {
-  if (!service_) return;
+void CapturedChanges::warn_if_uncaptured() {
+  if (!leader_captures_ || !votes_ || has_warned_.exchange(true)) return;
+  warn("cdc-service",
+       "no changes are sent while this node leads: other members capture them, but this voter "
+       "runs without -cdc-config. Restart it with that flag");
+}
+
+void CapturedChanges::on_members(const std::string& cluster_id, const replica::Membership& members,
+                                 raft::RaftId self) {
+  if (!service_) {
+    const replica::Membership::Entry* own = members.find(self);
+    votes_ = own != nullptr && own->votes;
+    return warn_if_uncaptured();
+  }
   service_->set_cluster_id(cluster_id);
   std::vector<raft::RaftId> voters;
   for (const auto& [id, entry] : members.entries()) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,7 +21,7 @@ class Cluster;
 
 namespace rqlite::rqlited {
 
-// -cdc-config. Without it, all methods do nothing.
+// -cdc-config. Without it, a voter only warns if its cluster captures changes.
 //
 // Threads: the main thread, except that add_to() and set_leads() may run on any.
 class CapturedChanges {
@@ -36,7 +37,8 @@ class CapturedChanges {
   void feed_from(replica::Store::Options& store);
   void set_leads(bool leads);
   // On the apply thread.
-  void on_members(const std::string& cluster_id, const replica::Membership& members);
+  void on_members(const std::string& cluster_id, const replica::Membership& members,
+                  raft::RaftId self);
 
   // For /status, /metrics and /debug/vars.
   void add_to(json::JsonTree& tree) const;
@@ -44,10 +46,18 @@ class CapturedChanges {
   void add_to(monitoring::CounterMaps& maps) const;
 
  private:
+  void warn_if_uncaptured();
+
   cdc::Config config_;
   std::unique_ptr<cdc::ChangesOfMembers> members_;  // from start() to stop()
   std::unique_ptr<cdc::Service> service_;           // null: no change data capture
   std::vector<raft::RaftId> voters_;                // used by on_members()
+
+  // For the warning.
+  std::atomic<bool> leader_captures_{false};
+  std::atomic<bool> votes_{false};
+  std::atomic<bool> leads_{false};
+  std::atomic<bool> has_warned_{false};
 };
 
 }  // namespace rqlite::rqlited

@@ -571,7 +571,7 @@ Status Node::open_store() {
                           const std::string& cluster_id, const std::string& secret,
                           const replica::Membership& members) mutable {
     cluster_->on_members(cluster_id, secret, members);
-    changes_.on_members(cluster_id, members);
+    changes_.on_members(cluster_id, members, cluster_->options().raft_id);
     const replica::Membership::Entry* self = members.find(cluster_->options().raft_id);
     if (self != nullptr && std::exchange(votes, self->member.wants_vote) != self->member.wants_vote)
       say_role(options_, votes);

@@ -259,9 +259,6 @@ std::optional<std::string> validate(const Options& options) {
   if (!options.disco_mode.empty() && !options.join_text.empty()) {
     return "disco mode cannot be used when also explicitly joining a cluster";
   }
-  if (!options.cdc_config.empty() && options.raft_non_voter) {
-    return "CDC cannot be enabled on non-voting nodes";
-  }
   if (std::optional<std::string> wrong = validate_discovery(options)) return wrong;
   if (std::optional<std::string> wrong = validate_otlp(options)) return wrong;
   if (options.auth_jwt_require_user &&

@@ -28,29 +28,33 @@ void send_missed(Service* service, net::Request request, std::shared_ptr<net::Re
   });
 }
 
-void note_delivered(Service* service, net::Request request, std::shared_ptr<net::Reply> reply) {
+void note_delivered(Service* service, const std::function<void()>& on_uncaptured,
+                    net::Request request, std::shared_ptr<net::Reply> reply) {
   const auto index = peer::number_of(request, "index");
   if (!index) return reply->send(peer::bad_request("there is no such index"));
   const auto settled = peer::number_of(request, "settled");
   if (service != nullptr) {
     service->note({raft::Index(*index), raft::Index(settled.value_or(0))});
+  } else {
+    on_uncaptured();
   }
   reply->send(net::Response::bare(200));
 }
 
 }  // namespace
 
-void add_routes(peer::Routes& routes, Service* service) {
+void add_routes(peer::Routes& routes, Service* service, std::function<void()> on_uncaptured) {
   routes.add("GET", kChangesPath, std::bind_front(send_missed, service));
-  routes.add("POST", kDeliveredPath, std::bind_front(note_delivered, service));
+  routes.add("POST", kDeliveredPath,
+             std::bind_front(note_delivered, service, std::move(on_uncaptured)));
 }
 
-std::vector<net::Call> ChangesOfMembers::calls(const std::string& method,
+std::vector<net::Call> ChangesOfMembers::calls(To to, const std::string& method,
                                                const std::string& target) {
   std::vector<net::Call> calls;
   const replica::Membership members = membership_();
   for (const auto& [id, entry] : members.entries()) {
-    if (id == self_ || !(entry.votes || entry.member.is_demoted)) continue;
+    if (id == self_ || !(to == To::kAll || entry.votes || entry.member.is_demoted)) continue;
     calls.push_back({.address = entry.member.raft_address,
                      .method = method,
                      .target = target,
@@ -64,7 +68,7 @@ void ChangesOfMembers::announce(const Progress& progress) {
   const std::string target = std::string(kDeliveredPath) +
                              "?index=" + progress.delivered.to_string() +
                              "&settled=" + progress.settled.to_string();
-  for (net::Call& call : calls("POST", target)) {
+  for (net::Call& call : calls(To::kAll, "POST", target)) {
     // The next announcement replaces one that is lost.
     (void)client_.fetch(std::move(call), 0, [](const net::CallResult&) {});
   }
@@ -76,8 +80,8 @@ OtherMembers::Answers ChangesOfMembers::ask(const Position& sent) {
                              "&rows=" + std::to_string(sent.rows);
   Answers answers;
   for (const net::CallResult& result :
-       peer::fetch_all(client_, calls("GET", target), kMissedBytesMax, kMemberTimeout,
-                       [this] { return stopping_.load(); })) {
+       peer::fetch_all(client_, calls(To::kVotersAndDemoted, "GET", target), kMissedBytesMax,
+                       kMemberTimeout, [this] { return stopping_.load(); })) {
     std::optional<MissedChanges> missed;
     if (result.response.ok() && result.response->status == 200) {
       missed = decode_missed_changes(result.response->body);

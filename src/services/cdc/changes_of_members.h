@@ -22,10 +22,12 @@ inline constexpr std::string_view kDeliveredPath = "/peer/2/changes/delivered";
 // send only the first, and get only whole entries.
 inline constexpr std::string_view kChangesPath = "/peer/2/changes";
 
-// Answers these two. `service` is null on a node that captures nothing.
-void add_routes(peer::Routes& routes, Service* service);
+// Answers these two. `service` is null on a node that captures nothing. That calls `on_uncaptured`
+// whenever it hears that the leader does; the callback must not block.
+void add_routes(peer::Routes& routes, Service* service, std::function<void()> on_uncaptured);
 
-// Talks to the other voters, and to demoted ones, about captured changes.
+// Talks to the other members about captured changes. All hear what was delivered. Only voters and
+// demoted ones are asked for missed changes, so that no absent read-only node stops the delivery.
 class ChangesOfMembers final : public OtherMembers {
  public:
   // `membership` returns the current members, `make_headers` the headers of every request to one.
@@ -44,8 +46,9 @@ class ChangesOfMembers final : public OtherMembers {
   void stop() { stopping_ = true; }
 
  private:
-  // One request for each of the other voters.
-  std::vector<net::Call> calls(const std::string& method, const std::string& target);
+  enum class To { kAll, kVotersAndDemoted };
+  // One request for each of these other members.
+  std::vector<net::Call> calls(To to, const std::string& method, const std::string& target);
 
   const raft::RaftId self_;
   net::Client& client_;

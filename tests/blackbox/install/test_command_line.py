@@ -171,8 +171,6 @@ INVALID = [
      "-auth must not be empty: leave it out to run this node without that protection"),
     (["-join", "a:1,b", "d"], "b is an invalid join address"),
     (["-join", "localhost:4002", "d"], "node cannot join with itself unless bootstrapping"),
-    (["-join", "a:1", "-cdc-config", "stdout", "-raft-non-voter", "d"],
-     "CDC cannot be enabled on non-voting nodes"),
     (["-join", "a:1", "-bootstrap-expect", "2", "-raft-non-voter", "d"],
      "bootstrapping only applicable to voting nodes"),
     (["-join", "a:1", "-disco-mode", "dns", "d"],

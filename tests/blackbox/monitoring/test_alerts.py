@@ -89,6 +89,7 @@ def healthy():
             f"rqlite_disk_free_bytes{{{of}}}": f"100000000000-1000000{STEADY}",
             f"rqlite_time_seconds{{{of}}}": f"0.2+60{STEADY}",
             f"rqlite_cdc_waiting_requests{{{of}}}": "3" + STEADY,
+            f"rqlite_cdc_delivered_index{{{of}}}": "0+5" + STEADY,
             f"rqlite_cdc_requests_total{{{of}}}": f"0+{int(leads)}{STEADY}",
             f"rqlite_database_differences_total{{{of}}}": "0" + STEADY,
             f"rqlite_queue_failed_requests_total{{{of}}}": "0" + STEADY,
@@ -149,8 +150,7 @@ def silent(*nodes):
     (changed(rqlite_transactions_oldest_seconds="200" + STEADY), {"RqliteLongTransaction": 1}),
     (silent("n2"), {"RqliteNodeDown": 1}),
     (changed(rqlite_raft_leader="0" + STEADY), {"RqliteNoLeader": 1}),
-    (changed(rqlite_raft_leader__n2="1" + STEADY), {"RqliteTwoLeaders": 1, "RqliteMemberUnreachable": 1,
-                                                    "RqliteChangesWait": 1}),
+    (changed(rqlite_raft_leader__n2="1" + STEADY), {"RqliteTwoLeaders": 1, "RqliteMemberUnreachable": 1}),
     (changed(rqlite_store_ready__n3="0" + STEADY), {"RqliteNotReady": 1}),
     (changed(rqlite_store_stalled__n3="1" + STEADY), {"RqliteDiskFull": 1}),
     (changed(rqlite_store_disk_full="1" + STEADY), {"RqliteDiskFull": 1}),
@@ -167,7 +167,13 @@ def silent(*nodes):
     (changed(rqlite_raft_elections_total__n2="0+1" + STEADY), {"RqliteLeaderChangesOften": 1}),
     (changed(rqlite_disk_free_bytes__n2="100000000000-100000000" + STEADY), {"RqliteDiskFillsUp": 1}),
     (changed(rqlite_time_seconds__n3="3600+60" + STEADY), {"RqliteClockIsWrong": 1}),
-    (changed(rqlite_cdc_requests_total="7" + STEADY), {"RqliteChangesWait": 1}),
+    (changed(rqlite_cdc_requests_total="7" + STEADY, rqlite_cdc_delivered_index="9" + STEADY),
+     {"RqliteChangesWait": 1}),
+    # The leader runs without -cdc-config.
+    ({name: "9" + STEADY if "cdc_delivered" in name else values for name, values in healthy().items()
+      if not ("cdc" in name and '"n1"' in name)}, {"RqliteChangesWait": 2}),
+    # One large entry is delivered in many requests.
+    (changed(rqlite_cdc_delivered_index="9" + STEADY, rqlite_cdc_delivered_index__n2="9" + STEADY), {}),
     (changed(rqlite_database_differences_total__n2="0x300 1" + STEADY), {"RqliteDatabaseDiffers": 1}),
     (changed(rqlite_queue_failed_requests_total="0+1" + STEADY), {"RqliteQueuedRequestsFail": 1}),
     (changed(rqlite_history_shrinks_total="0+1" + STEADY, rqlite_history_discards_total__n2="0+1" + STEADY),
@@ -211,7 +217,7 @@ def test_alert_fires_only_in_its_own_situation(promtool, home, series, alerts):
 ])
 def test_waiting_changes_are_reported_after_15_minutes(promtool, home, waiting, accepted):
     series = {"rqlite_cdc_waiting_requests": waiting, "rqlite_cdc_requests_total": accepted,
-              "rqlite_raft_leader": "1x120"}
+              "rqlite_cdc_delivered_index": accepted}
     firing = 'count(ALERTS{alertname="RqliteChangesWait",alertstate="firing"})'
     rules = home / "alerts.json"
     rules.write_text(json.dumps({

@@ -289,3 +289,25 @@ def test_leader_waits_for_changes_that_only_a_demoted_member_has(make_member, re
     eventually(lambda: second.client.status("cdc.awaits_voter"))
     first.start()
     receiver.wait_for(1)
+
+
+@pytest.mark.parametrize("captures", [True, False])
+def test_promoted_leader_sends_changes_or_warns(make_member, receiver, captures):
+    flags = ("-cdc-config", receiver.url)
+    first = make_member(*flags)
+    first.start()
+    second = make_member("-raft-non-voter", *(flags if captures else ()), first=first)
+    second.start()
+    first.client.must(TABLE, [INSERT, 1])
+    receiver.wait_for(1)
+    if captures:  # or its disk would fill up
+        eventually(lambda: second.client.status("cdc.highwater_mark") >= receiver.entries()[0]["index"])
+    assert "WARNING: no changes are sent" not in second.log()
+    assert first.client.send("POST", "/promote", {"id": "2"}).status == 200
+    if not captures:
+        second.await_log("WARNING: no changes are sent while this node leads")
+    assert first.client.send("POST", "/leader?wait", {"id": "2"}).status == 200
+    second.client.must([INSERT, 2])
+    if captures:
+        receiver.wait_for(2)
+    eventually(lambda: second.log().count("no changes are sent while") == (0 if captures else 2))
