@@ -6,8 +6,9 @@ RUN /src/packaging/image/from-source /out
 
 FROM debian:13-slim
 COPY --from=build /out /
-RUN /usr/local/share/rqlite/prepare-system
-USER rqlite
+RUN /usr/share/rqlite/prepare-system
+# Numbers, because Kubernetes cannot check a name against runAsNonRoot.
+USER 1000:1000
 VOLUME /rqlite/file
 EXPOSE 4001 4002
 ENTRYPOINT ["docker-entrypoint.sh"]

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -134,3 +135,26 @@ def test_start_delay_applies_to_every_command(entrypoint):
     assert entrypoint("echo", KUBERNETES_SERVICE_HOST="10.0.0.1", START_DELAY="1") == (
         0, ["slept 1", ""])
     assert entrypoint("echo") == (0, [""])
+
+
+def test_image_from_source_has_the_paths_of_the_packaged_image(tmp_path):
+    """rqlite's Helm chart runs /bin/docker-entrypoint.sh. In Debian 13, /bin is /usr/bin."""
+    shutil.copytree(ROOT / "packaging/image", tmp_path / "packaging/image")
+    tools = tmp_path / "scripts"
+    tools.mkdir()
+    for name in "setup", "build", "objdump", "dpkg-query", "cmake":
+        script = 'mkdir -p "$4/bin"; touch "$4/bin/rqlited" "$4/bin/rqbench"' if name == "cmake" else "echo x"
+        (tools / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tools / name).chmod(0o755)
+    root = tmp_path / "out"
+    subprocess.run([tmp_path / "packaging/image/from-source", root], check=True,
+                   env=os.environ | {"PATH": f"{tools}:{os.environ['PATH']}"})
+    assert sorted(os.listdir(root / "usr/bin")) == ["docker-entrypoint.sh", "rqlited"]
+    last_command = re.findall(r"^RUN /(\S+)", (ROOT / "Dockerfile").read_text(), re.MULTILINE)[-1]
+    assert (root / last_command).exists()
+
+
+def test_both_images_name_their_user_by_number():
+    """Kubernetes refuses a name under runAsNonRoot."""
+    assert "\nUSER 1000:1000\n" in (ROOT / "Dockerfile").read_text()
+    assert " --config.user 1000:1000 " in (ROOT / "packaging/image/build").read_text()
