@@ -7,11 +7,14 @@ import json
 import logging
 import random
 import secrets
+import signal
 import sqlite3
 import sys
 import time
 from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
+from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -24,7 +27,9 @@ class Sender:
         self.nodes = random.sample(nodes, len(nodes))  # spreads the fleet over the nodes
         self.token = token
         self.buffer = sqlite3.connect(buffer)
-        self.buffer.execute("CREATE TABLE IF NOT EXISTS unsent(position INTEGER PRIMARY KEY, reading TEXT)")
+        # Several runs may share the file. If positions were reused, one could delete another's new reading.
+        self.buffer.execute(
+            "CREATE TABLE IF NOT EXISTS unsent(position INTEGER PRIMARY KEY AUTOINCREMENT, reading TEXT)")
 
     def add(self, *readings: Mapping[str, object]) -> None:
         """Gives each reading its id. The id is random, because a counter may restart like a clock."""
@@ -67,19 +72,37 @@ class Sender:
             raise HTTPException(f"not accepted: status {response.status} {text}")
 
 
-def main() -> None:
+def buffer_input(sender: Sender) -> bool:
+    """Returns False if it had to skip a line."""
+    is_complete = True
+    for line in filter(bytes.strip, sys.stdin.buffer):
+        try:
+            sender.add(json.loads(line))
+        except (TypeError, ValueError):
+            logging.error("not a JSON object: %r", line)
+            is_complete = False
+    return is_complete
+
+
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--token", type=Path, required=True, help="the file with the device's token")
     parser.add_argument("--buffer", type=Path, required=True, help="the file for unsent readings")
     parser.add_argument("nodes", nargs="+", metavar="URL", help="such as https://db1.example.com:4001")
     options = parser.parse_args()
-    sender = Sender(options.nodes, options.token, options.buffer)
-    for line in filter(str.strip, sys.stdin):
-        sender.add(json.loads(line))
-        sender.flush()
-    while not sender.flush():
-        time.sleep(random.uniform(1, 5))  # after an outage, the devices must not all return at once
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C ends both threads
+    new_sender = partial(Sender, options.nodes, options.token, options.buffer)
+    sender = new_sender()
+    # On another thread, so that readings reach the file while a node does not respond.
+    reading = ThreadPoolExecutor().submit(lambda: buffer_input(new_sender()))
+    while True:
+        is_last = reading.done()
+        if not sender.flush():
+            time.sleep(random.uniform(1, 5))  # after an outage, the devices must not all return at once
+        elif is_last:
+            return 0 if reading.result() else 1
+        wait([reading], timeout=1)
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -2,9 +2,11 @@
 
 import json
 import os
+import socket
 import subprocess
 import sys
 from contextlib import ExitStack, closing
+from pathlib import Path
 
 import pytest
 
@@ -15,7 +17,7 @@ from fakes.http_service import HttpService, QuietHandler
 from fleet import Fleet
 from fleet_events import EVENTS, FEW_LETTERS
 from guards import basic
-from node import free_ports
+from node import RQLITED, eventually, free_ports
 
 MIGRATIONS = [migration("New firmware sends a new column"), migration("Or store its letters")]
 
@@ -49,6 +51,26 @@ def test_entry_for_a_leaked_token_repeats_the_rights_of_all_devices():
     entry = json.loads(blocks("A token leaks")[0])
     del entry["username"], entry["tokens_issued_after"]
     assert entry | {"usernames": "sensor-*"} == ALL_DEVICES
+
+
+def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_node, home):
+    device = {"username": "sensor-1", "password": "p", "perms": ["limited"], "tables": ALL_DEVICES["tables"]}
+    others = [{"username": "o", "password": "p", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}]
+    (home / "users.json").write_text(json.dumps([device, *others]))
+    node, owner = start_node("-auth", home / "users.json"), basic("o", "p")
+    node.client.send("POST", "/db/execute", [
+        "CREATE TABLE readings(device TEXT NOT NULL, time INTEGER, celsius REAL, PRIMARY KEY(device, time))",
+        "CREATE VIEW my_readings AS SELECT time, celsius FROM readings WHERE device = current_user()",
+        "CREATE TRIGGER add_reading INSTEAD OF INSERT ON my_readings BEGIN "
+        "INSERT INTO readings VALUES (current_user(), new.time, new.celsius); END"], owner)
+    for celsius in 1, 1, 2:
+        node.client.send("POST", "/db/rows/my_readings?wait", {"time": 0, "celsius": celsius}, basic("sensor-1", "p"))
+    settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}", "RQLITE_USER": "o:p",
+                "RQLITE_HOST": f"http://{node.host}:{node.port}"}
+    subprocess.run(["bash", "-ec", *blocks("Migrate the recipe of 0.7.0")], cwd=EXAMPLE, check=True,
+                   env=os.environ | settings)
+    reply = node.client.send("POST", "/db/query", ["SELECT device, celsius FROM readings ORDER BY seq"], owner)
+    assert reply.json["results"][0]["values"] == [["sensor-1", 1], ["sensor-1", 2]]
 
 
 # The trigger, as the example has it and after each migration of the guide.
@@ -160,5 +182,40 @@ def test_sender_passes_a_node_that_is_down_and_splits_a_large_buffer(files):
         assert not before_the_restart.flush()
         subprocess.run([sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
                         down, f"http://{receiver.address}"], input=lines, text=True, check=True, timeout=60)
-    assert [len(rows) for _, rows in receiver.requests] == [1000, 1000, 501, 1]
+    assert [len(rows) for _, rows in receiver.requests][:2] == [1000, 1000]
     assert [row["time"] for _, rows in receiver.requests for row in rows] == list(range(-2500, 2))
+
+
+def unsent(buffer):
+    with closing(sender.Sender([], None, buffer).buffer) as database:
+        return [json.loads(text)["time"] for text, in database.execute("SELECT reading FROM unsent")]
+
+
+def test_late_response_deletes_no_reading_of_a_later_run(files):
+    with closing(Receiver()) as receiver:
+        slow, other = (sender.Sender([f"http://{receiver.address}"], *files) for _ in range(2))
+        slow.add({"time": 1})
+
+        def others_run_meanwhile(_):
+            assert other.flush()
+            other.add({"time": 2})
+            slow.send = lambda _: False
+            return True
+
+        slow.send = others_run_meanwhile
+        assert not slow.flush()
+    assert unsent(files[1]) == [2]
+
+
+def test_sender_buffers_its_input_while_a_node_is_silent_and_skips_bad_lines(files):
+    with socket.create_server(("127.0.0.1", 0)) as silent, subprocess.Popen(
+            [sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
+             f"http://127.0.0.1:{silent.getsockname()[1]}"], stdin=subprocess.PIPE, bufsize=0) as program:
+        try:
+            program.stdin.write(b'{"time": 1}\n')
+            silent.settimeout(30)
+            with silent.accept()[0]:
+                program.stdin.write(b'{"time": nan}\n7\n\xff\n{"time": 2}\n')
+                eventually(lambda: unsent(files[1]) == [1, 2])
+        finally:
+            program.kill()
