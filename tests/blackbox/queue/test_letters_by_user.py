@@ -101,7 +101,8 @@ def test_selection_reaches_other_nodes_only_if_all_know_it(make_member, auth, fl
     first = start(make_member(*auth, *flags))
     second = start(make_member(*auth, *flags, "-join-as", "root", first=first))
     fail(second, (ANN, "a"), (BOB, "a"))
-    resend, discard = failed(first, "POST", "all&user=bob"), failed(first, "DELETE", f"{EVERY}&node=2&user=ann")
+    resend = failed(first, "POST", "all&user=bob")
+    discard = failed(first, "DELETE", f"{EVERY}&node=2&user=ann")
     if flags:
         assert (resend.status, discard.status) == (503, 503) and "cluster level 8" in discard.text
         discard = failed(second, "DELETE", f"{EVERY}&node=2&user=ann")
