@@ -71,6 +71,10 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
     EXPECT_EQ(machine.run_ahead([] { return false; }).text(), "");
     return true;
   }
+  // Fails the entries that are not applied yet, as the end of a term does.
+  void lose_log() {
+    for (const auto& each : std::exchange(log_, {})) each->failed({Code::kUnknown, "lost"});
+  }
   // Returns the kinds of all entries since the last call.
   std::string finish() {
     while (step()) continue;
@@ -83,6 +87,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   MachineOnDisk node_{files_, {.changes = &changes_}};
   ClusterView view_{node_.clock()};
   Resources resources_;
+  Status stalled_;
   Told told_;
   std::optional<Proposer> proposer_;
 
@@ -100,7 +105,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
     entries_ += "change ";
   }
   void run_between(Applier::Job job) override { jobs_.push_back(std::move(job)); }
-  Status stalled() override { return {}; }
+  Status stalled() override { return stalled_; }
   Resources measure() override { return resources_; }
   // So that the proposer measures for each write.
   std::int64_t growth() override { return INT32_MAX; }
@@ -237,6 +242,56 @@ TEST_F(ProposerTest, RequestThatTheLogCannotTakeNeverReachesIt) {
   EXPECT_EQ(told_[0], kDoesNotFit);
   EXPECT_NE(told_[1].find(kDoesNotFit), std::string::npos);
   EXPECT_EQ(told_[2], "ok");
+}
+
+// The disk is so short that batches of 512 KiB may be in flight before another one.
+class BatchesInFlightTest : public ProposerTest {
+ protected:
+  static constexpr const char* kTooMany = "the batches in flight may need the free disk space";
+
+  BatchesInFlightTest() { resources_.free_bytes = 18'500'000; }
+
+  // Proposes the batch of 200 kB that begins with the request `number`.
+  void send(std::uint64_t number) {
+    const std::string sql = "SELECT 1 -- " + std::string(200'000, 'x');
+    proposer_->write(batch_of({{{sql}}}), {{1, 5000, 5000 + number}}, tell());
+  }
+  // Expects that exactly three more batches may be in flight.
+  void expect_none_in_flight(std::uint64_t next) {
+    finish();
+    told_.clear();
+    for (std::uint64_t i = 0; i < 4; i++) send(next + i);
+    finish();
+    EXPECT_EQ(told_, (Told{kTooMany, "ok", "ok", "ok"}));
+  }
+};
+
+TEST_F(BatchesInFlightTest, StoredAndRefusedOnesNoLongerCount) {
+  expect_none_in_flight(0);
+  expect_none_in_flight(3);
+}
+
+TEST_F(BatchesInFlightTest, LostOnesNoLongerCount) {
+  send(0);
+  send(1);
+  lose_log();
+  EXPECT_EQ(told_, Told(2, "lost"));
+  expect_none_in_flight(0);
+}
+
+TEST_F(BatchesInFlightTest, OneThatCameEarlyNoLongerCounts) {
+  send(1);
+  finish();
+  EXPECT_EQ(told_, Told{"a batch before it is missing"});
+  expect_none_in_flight(0);
+}
+
+TEST_F(BatchesInFlightTest, OneThatMetAStallNoLongerCounts) {
+  stalled_ = {Code::kDiskFull, "no space"};
+  send(0);
+  stalled_ = {};
+  EXPECT_EQ(told_, Told{"disk is full"});
+  expect_none_in_flight(0);
 }
 
 }  // namespace
