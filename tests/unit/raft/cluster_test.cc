@@ -27,11 +27,11 @@ TEST(ClusterTest, SafetyHoldsUnderRandomFailures) {
       "terms led {}, acknowledged {}, refused {}, reads {}, changes of members {}\n"
       "starts {}, torn logs {}, deaths by disk {}, snapshots taken {}, installed {}\n"
       "rounds held back {}, reads from disk {}, no room {}, handovers for that {}, stuck {}\n"
-      "replaced {}\n",
+      "replaced {}, votes in a stored term {}\n",
       checked.terms_led, checked.acknowledged, checked.refused, checked.reads, changes,
       figures.starts, figures.torn_logs, figures.deaths_by_disk, figures.snapshots_taken,
       figures.snapshots_installed, figures.held_back, figures.read_back, figures.no_room,
-      figures.handovers, figures.stuck, figures.replaced);
+      figures.handovers, figures.stuck, figures.replaced, checked.late_votes);
   // A simulation in which nothing happens proves nothing. The rarest event has a mean of one in
   // three histories, so that a higher bound would fail by chance.
   for (const std::uint64_t each :
@@ -41,6 +41,8 @@ TEST(ClusterTest, SafetyHoldsUnderRandomFailures) {
         figures.handovers, figures.stuck, figures.replaced}) {
     EXPECT_GE(each, all.size() / 30);
   }
+  // Most elections have one, so even the quick tier must.
+  EXPECT_GE(checked.late_votes, all.size() / 3);
 }
 
 TEST(ClusterTest, TheSameSeedGivesTheSameHistory) {

@@ -113,6 +113,23 @@ TEST_F(DriverFollowerTest, AVoteWaitsForTheDisk) {
   EXPECT_EQ(driver->status().vote, RaftId(2));
 }
 
+TEST_F(DriverFollowerTest, AVoteInAStoredTermWaitsForTheDiskToo) {
+  begin();
+  deliver(from(3, Type::kVote, 2));  // of a candidate whose log is too short
+  ASSERT_TRUE(answer().reject);
+  ASSERT_EQ(driver->status().term, Term(2));
+  PeerMessage ask = from(2, Type::kVote, 2);
+  ask.index = Index(1);
+  ask.log_term = Term(1);
+  deliver(ask);
+  ASSERT_FALSE(answer().reject);
+  EXPECT_EQ(transport.sent.back().operations, files.operations());
+  ASSERT_TRUE(restart().ok());
+  ask.from = RaftId(3);
+  deliver(ask);
+  EXPECT_TRUE(answer().reject);
+}
+
 TEST_F(DriverFollowerTest, NothingLeavesAfterAFailedSync) {
   begin();
   deliver_entries(2, 2, 2, 3, 1, 1);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/random.h"
+#include "raft/peer_message.h"
 
 namespace rqlite::raft {
 namespace {
@@ -20,6 +21,7 @@ RaftChecker::Figures& RaftChecker::Figures::operator+=(const Figures& other) {
   acknowledged += other.acknowledged;
   refused += other.refused;
   reads += other.reads;
+  late_votes += other.late_votes;
   return *this;
 }
 
@@ -60,6 +62,7 @@ void RaftChecker::writes(RaftId member, bool leads, const LogContent& log,
 
 void RaftChecker::stands(RaftId member, const Core::Status& status, const LogContent& log) {
   if (status.role == Role::kLeader) comes_to_lead(member, status.term, log);
+  if (status.vote == RaftId()) undecided_[member] = status.term;
   Index& known = commits_[member];
   for (Index index = std::max(known, log.before).next(); index <= status.commit;
        index = index.next()) {
@@ -71,6 +74,28 @@ void RaftChecker::stands(RaftId member, const Core::Status& status, const LogCon
     commits(member, status.term, index, *term);
   }
   known = std::max(known, status.commit);
+}
+
+void RaftChecker::sends(RaftId member, BytesView message, const LogContent& log) {
+  using Type = PeerMessage::Type;
+  const PeerMessage sent = decode_message(message);
+  // These two name a term that has not begun.
+  if (sent.type == Type::kPreVote || (sent.type == Type::kPreVoteResponse && !sent.reject)) return;
+  const auto too_early = [&](const char* what) {
+    fail(fmt::format("{} sends {} in term {} before it is on disk", member.value(), what,
+                     sent.term.value()));
+  };
+  // A crash may have come between a snapshot and the record of its term.
+  const Term stored = std::max(log.hard_state.term, log.before_term);
+  if (stored < sent.term) return too_early("its term");
+  // A member that has stored a later term never acts in this one again.
+  if (stored > sent.term || sent.reject) return;
+  if (sent.type == Type::kAppendResponse && log.last() < sent.index)
+    too_early("an entry's receipt");
+  if (sent.type != Type::kVote && sent.type != Type::kVoteResponse) return;
+  const RaftId vote = sent.type == Type::kVote ? member : sent.to;
+  if (log.hard_state.term != sent.term || log.hard_state.vote != vote) too_early("a vote");
+  if (std::exchange(undecided_[member], Term()) == sent.term) figures_.late_votes++;
 }
 
 void RaftChecker::commits(RaftId member, Term now, Index index, Term term) {

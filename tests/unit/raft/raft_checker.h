@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/base/bytes.h"
 #include "raft/log_model.h"
 #include "storage/raft/core.h"
 #include "storage/raft/types.h"
@@ -20,6 +21,7 @@ namespace rqlite::raft {
 //   log matching          two logs with an entry of the same index and term are identical up to it
 //   leader completeness   the leader of a later term has everything that was committed before
 //   state machine safety  all apply the same entry at an index, and a committed one stays
+//   durability            a term, a vote or an entry is on disk before a message vouches for it
 //
 // and the server's: an acknowledged proposal is applied once; a refused one never is; a
 // linearizable read sees everything acknowledged before it began. Keeps the first violation.
@@ -34,6 +36,8 @@ class RaftChecker {
   void writes(RaftId member, bool leads, const LogContent& log, std::span<const EntryView> entries);
   // The state of `member` after a round.
   void stands(RaftId member, const Core::Status& status, const LogContent& log);
+  // `member` sends a message while its disk holds `log`.
+  void sends(RaftId member, BytesView message, const LogContent& log);
   // `member`, which is in the term `now`, takes this entry for committed.
   void commits(RaftId member, Term now, Index index, Term term);
   // `member` was restarted.
@@ -72,6 +76,7 @@ class RaftChecker {
     std::uint64_t acknowledged = 0;
     std::uint64_t refused = 0;
     std::uint64_t reads = 0;
+    std::uint64_t late_votes = 0;  // in a term that the voter had stored before
 
     Figures& operator+=(const Figures& other);
   };
@@ -102,8 +107,9 @@ class RaftChecker {
 
   std::string breach_;
   std::map<Term, RaftId> leaders_;
-  std::map<RaftId, Index> commits_;                // highest commit index seen for each member
-  std::vector<Place> places_;                      // by index
+  std::map<RaftId, Index> commits_;   // highest commit index seen for each member
+  std::map<RaftId, Term> undecided_;  // the last term in which a round left a member without vote
+  std::vector<Place> places_;         // by index
   std::unordered_map<std::uint64_t, Link> links_;  // by index and term
   std::vector<Proposed> proposals_;
   Index acknowledged_;

@@ -297,6 +297,7 @@ void SimMember::audit() {
 }
 
 void SimMember::send(RaftId to, MessageKind kind, BytesView message) {
+  parts_.checker.sends(id_, message, model_.acknowledged());
   const bool is_snapshot = kind == MessageKind::kSnapshot;
   Parcel parcel{id_, to, life_, Bytes(message), is_snapshot, "", false};
   if (is_snapshot) {

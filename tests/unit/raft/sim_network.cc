@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
+#include "raft/peer_message.h"
+
 namespace rqlite::raft {
 
 void SimNetwork::send(Parcel parcel, std::uint64_t now_ms) {
+  announce_term(parcel, now_ms);
   if (random_.chance(weather_.loss)) return lose(parcel);
   const bool stalls = weather_.stalls && random_.chance(0.02);
   std::uint64_t due = now_ms + 1 + random_.below(stalls ? 400 : 20);
@@ -18,6 +21,18 @@ void SimNetwork::send(Parcel parcel, std::uint64_t now_ms) {
     under_way_.emplace(std::pair(due + random_.below(300), sent_++), std::move(copy));
   }
   under_way_.emplace(std::pair(due, sent_++), std::move(parcel));
+}
+
+void SimNetwork::announce_term(const Parcel& parcel, std::uint64_t now_ms) {
+  PeerMessage message = decode_message(parcel.message);
+  if (message.type != PeerMessage::Type::kVote || random_.chance(0.5)) return;
+  // This is how a candidate answers an old request for a pre-vote.
+  message.type = PeerMessage::Type::kPreVoteResponse;
+  message.reject = true;
+  message.context.clear();
+  Parcel refusal = parcel;
+  refusal.message = encode_message(message);
+  send(std::move(refusal), now_ms);
 }
 
 std::optional<Parcel> SimNetwork::next(std::uint64_t now_ms) {

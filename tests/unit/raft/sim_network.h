@@ -65,6 +65,9 @@ class SimNetwork {
   std::optional<SnapshotReport> next_report();
 
  private:
+  // Sometimes tells a voter the candidate's term before the request for its vote. Otherwise, nearly
+  // every vote would be stored together with its term.
+  void announce_term(const Parcel& parcel, std::uint64_t now_ms);
   void report(const Parcel& parcel, bool arrived);
 
   Random& random_;

@@ -405,6 +405,7 @@ void SimNode::round() {
 }
 
 void SimNode::send(raft::RaftId to, raft::MessageKind kind, BytesView message) {
+  world_.checker.sends(id_, message, model_.acknowledged());
   const bool is_snapshot = kind == raft::MessageKind::kSnapshot;
   raft::Parcel parcel{id_, to, life_, Bytes(message), is_snapshot, "", false};
   if (is_snapshot) {
