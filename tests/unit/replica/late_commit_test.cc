@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -75,10 +76,14 @@ class OpenRoundTest : public ::testing::Test, private Applier::Listener {
   std::uint64_t next_ = 3;
   std::vector<Code> told_;
   raft::Index reported_;
+  // Runs once, after the applier has decided that the round stays open, as another thread might.
+  std::function<void()> meanwhile_;
 
  private:
   void on_applied(raft::Index index) override { reported_ = index; }
-  void on_look() override {}
+  void on_look() override {
+    if (meanwhile_) std::exchange(meanwhile_, nullptr)();
+  }
   void expire_waiting() override {}
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
@@ -151,6 +156,27 @@ TEST_F(OpenRoundTest, EndsForARequestedSnapshot) {
   applier_->expect_work();
   work();
   EXPECT_EQ(applied(), 3U);
+}
+
+TEST_F(OpenRoundTest, EndsBeforeAJobThatComesDuringItsWork) {
+  std::uint64_t seen = 0;
+  meanwhile_ = [&] {
+    applier_->run_between(
+        [&](const Result<Machine*>& machine) { seen = (*machine)->now().index.value(); });
+  };
+  work();
+  EXPECT_EQ(seen, 3U);
+}
+
+TEST_F(OpenRoundTest, EndsBeforeASnapshotThatIsRequestedDuringItsWork) {
+  meanwhile_ = [&] {
+    member_.snapshotter().request([](const snapshot::Snapshotter::Outcome&) {});
+    applier_->expect_work();
+  };
+  ASSERT_TRUE(applier_->work());
+  EXPECT_TRUE(member_.snapshotter().is_idle());
+  for (int i = 0; i < 5; i++) work();  // one for each phase of the snapshot
+  EXPECT_EQ(member_.snapshotter().last().index, raft::Index(3));
 }
 
 TEST_F(OpenRoundTest, EndsBeforeAStop) {

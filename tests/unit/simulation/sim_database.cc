@@ -219,10 +219,29 @@ void SimDatabase::check_past() {
 
 void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then) {
   if (auto view = applier_->view_if_idle()) return then(std::move(view));
-  applier_->run_between([then = std::move(then)](const Result<replica::Machine*>& machine) {
+  run_between([then = std::move(then)](const Result<replica::Machine*>& machine) {
     if (!machine.ok()) return then(machine.error());
     then((*machine)->take_view());
   });
+}
+
+void SimDatabase::run_between(replica::Applier::Job job) {
+  applier_->run_between([this, job = std::move(job)](const Result<replica::Machine*>& machine) {
+    if (machine.ok()) expect_no_transaction("a job runs");
+    job(machine);
+  });
+}
+
+// Other threads ask for jobs at any time, also when the applier has just left a round open.
+void SimDatabase::on_look() {
+  if (machine_->is_in_transaction() && world_.random.chance(0.02))
+    run_between([](const Result<replica::Machine*>&) {});
+}
+
+void SimDatabase::expect_no_transaction(const char* what) {
+  if (!machine_ || !machine_->is_in_transaction()) return;
+  world_.checker.fail(
+      fmt::format("{} on {} while the writer has an open transaction", what, id_.value()));
 }
 
 void SimDatabase::finish_helper() {
@@ -284,18 +303,8 @@ Status SimDatabase::work() {
   }
   if (is_short_of_space(id_)) finish_helper();  // which it would wait for
   pass_on();
-  if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_)) {
-    if (must_arrive_) finish_helper();  // which a load would wait for
-    const bool was_stalled = !applier_->stalled().ok();
-    const bool had_run_ahead = machine_->has_run_ahead();
-    const bool was_open = machine_->is_round_open();
-    (void)applier_->work();
-    if (was_open && !machine_->is_round_open()) world_.figures.late_commits++;
-    if (!had_run_ahead && machine_->has_run_ahead()) world_.figures.runs_ahead++;
-    work_due_ = applier_->due();
-    if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
-    if (snapshotter_->writes_resume_at() > world_.clock.now()) world_.figures.pauses++;
-  }
+  if (random.chance(0.5) && (applier_->has_work() || world_.clock.now() >= work_due_))
+    work_on_applier();
   limit_sqlite_memory(std::nullopt);
   if (random.chance(0.3)) helper_.run_one();
   if (history_.work()) snapshot_wanted();
@@ -305,6 +314,26 @@ Status SimDatabase::work() {
     set_aside_.let_go_of_leftovers();
   }
   return failure_;
+}
+
+void SimDatabase::work_on_applier() {
+  if (must_arrive_) finish_helper();  // which a load would wait for
+  const bool was_stalled = !applier_->stalled().ok();
+  const bool had_run_ahead = machine_->has_run_ahead();
+  const bool was_open = machine_->is_round_open();
+  const raft::Index before = index();
+  const bool took_snapshot = takes_snapshot();
+  const bool is_snapshot_due = machine_->snapshots_due() <= world_.clock.now();
+  (void)applier_->work();
+  if (was_open && machine_->is_round_open() && index() == before) {
+    if (took_snapshot || is_snapshot_due) world_.figures.snapshots_in_late_rounds++;
+    if (!took_snapshot && takes_snapshot()) expect_no_transaction("a snapshot begins");
+  }
+  if (was_open && !machine_->is_round_open()) world_.figures.late_commits++;
+  if (!had_run_ahead && machine_->has_run_ahead()) world_.figures.runs_ahead++;
+  work_due_ = applier_->due();
+  if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
+  if (snapshotter_->writes_resume_at() > world_.clock.now()) world_.figures.pauses++;
 }
 
 void SimDatabase::note(const raft::Committed& entry,
@@ -422,6 +451,7 @@ Status SimDatabase::put_aside(BytesView content, std::optional<command::Replacem
 }
 
 void SimDatabase::on_taken(const snapshot::SnapshotRecord& record, bool replaced) {
+  expect_no_transaction("a snapshot ends");
   if (!replaced) world_.figures.snapshots++;
   const std::uint64_t drained = snapshotter_->counters().drained;
   world_.figures.drains += drained - std::exchange(drained_, drained);

@@ -37,6 +37,8 @@ namespace rqlite::simulation {
 
 // The real state machine of a simulated member: SQLite, snapshots and sessions on a simulated disk.
 // work() does what the apply thread does, but only now and then.
+//
+// Promise: no job runs, and no snapshot begins or ends, while the writer has an open transaction.
 class SimDatabase final : public raft::StateMachine, private replica::Applier::Listener {
  public:
   SimDatabase(raft::RaftId id, SimFileSystem& files, const char* vfs, SimWorld& world);
@@ -59,7 +61,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   // The entries up to `last` were in the log at the start.
   void replays_until(raft::Index last) { replays_until_ = last; }
 
-  void run_between(replica::Applier::Job job) { applier_->run_between(std::move(job)); }
+  void run_between(replica::Applier::Job job);
   [[nodiscard]] std::int64_t growth() { return machine_->extent().growth; }
   // Takes a view between two batches.
   void take_view(std::function<void(Result<std::unique_ptr<snapshot::View>>)> then);
@@ -96,12 +98,15 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   Status open_files(const snapshot::SnapshotRecord& record);
   Status open_changes(const snapshot::SnapshotRecord& record);
   void on_applied(raft::Index) override {}
-  void on_look() override {}
+  void on_look() override;
   void expire_waiting() override {}
   void on_status(const raft::Core::Status&) override {}
   void on_snapshot_wanted() override {}
   void on_failure(const Status& why) override { failure_ = why; }
 
+  // Fails the history if the writer has an open transaction while `what` happens.
+  void expect_no_transaction(const char* what);
+  void work_on_applier();
   // Passes committed entries on to the applier, in batches of random size.
   void pass_on();
   // Takes the next ones that wait. A batch ends at each index at which members compare their

@@ -69,7 +69,8 @@ struct SimWorld {
     std::uint64_t runs_ahead = 0;  // that a member has kept while it waited for the next entry
     std::uint64_t cancelled = 0;
     std::uint64_t late_commits = 0;
-    std::uint64_t early_batches = 0;  // before the end of the one before
+    std::uint64_t snapshots_in_late_rounds = 0;  // times that one was due or in progress
+    std::uint64_t early_batches = 0;             // before the end of the one before
     std::uint64_t spool_syncs = 0;
     std::uint64_t replayed = 0;  // queued writes that a start found in its spool
     std::uint64_t dead_letters = 0;

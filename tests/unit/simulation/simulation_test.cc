@@ -76,6 +76,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
     sum["open entries"] += figures.open_entries;
     sum["runs ahead"] += figures.runs_ahead;
     sum["late commits"] += figures.late_commits;
+    sum["late rounds with a snapshot"] += figures.snapshots_in_late_rounds;
     sum["cancelled"] += figures.cancelled;
     sum["early batches"] += figures.early_batches;
     sum["stalls"] += figures.stalls;
