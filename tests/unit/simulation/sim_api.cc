@@ -1,5 +1,7 @@
 #include "simulation/sim_api.h"
 
+#include <fmt/format.h>
+
 #include <chrono>
 #include <string>
 #include <utility>
@@ -126,7 +128,8 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
       origins_(node.id(), numbers.first()),
       proxy_(static_cast<forwarding::LeaderProxy::Dependencies&>(*this), *this, origins_, counters_,
              world.clock, {.retry = {1s, 50ms}, .at_once = 1 + world.random.below(4)}),
-      queue_(std::make_unique<queue::WriteQueue>(any_limits(world.random), std::move(numbers),
+      limits_(any_limits(world.random)),
+      queue_(std::make_unique<queue::WriteQueue>(limits_, std::move(numbers),
                                                  static_cast<replica::BatchSink&>(*this),
                                                  world.clock, std::move(spooler))) {}
 
@@ -140,8 +143,13 @@ std::size_t SimApi::in_flight_bytes_max() {
   return static_cast<std::size_t>(seconds % 3) * 2000;
 }
 
-// No write takes simulated time, so the queue is told so in one second of four.
-bool SimApi::is_busy_with_other_writes() { return world_.now_ms / 1000 % 4 == 0; }
+// No write takes simulated time, so the queue is told so in one second of four. Other writes that
+// hold its batches up count as a fault. Without faults, they only run beside a queue that delivers.
+bool SimApi::is_busy_with_other_writes() {
+  constexpr std::uint64_t kRecentMs = 50;
+  if (world_.waits.is_fault_free()) return world_.now_ms < delivered_ms_ + kRecentMs;
+  return world_.now_ms / 1000 % 4 == 0;
+}
 
 void SimApi::close() {
   world_.figures.repeated += counters_.retries.sum() + queue_->report().resends;
@@ -151,6 +159,17 @@ void SimApi::close() {
 
 void SimApi::work() {
   if (const auto due = queue_->due(); due && *due <= world_.clock.now()) queue_->work();
+  if (world_.waits.is_fault_free() && node_.is_member()) check_backlog();
+}
+
+void SimApi::check_backlog() {
+  const queue::Report report = queue_->report();
+  if (std::exchange(delivered_to_, report.applied).value_or(report.applied) != report.applied)
+    delivered_ms_ = world_.now_ms;
+  if (report.depth == limits_.waiting.capacity) world_.figures.full_queues++;
+  if (report.depth <= limits_.waiting.capacity) return;
+  world_.checker.fail(fmt::format("without any fault, {} requests wait in a queue for {}",
+                                  report.depth, limits_.waiting.capacity));
 }
 
 void SimApi::write(Bytes request, Done done) {
@@ -163,9 +182,11 @@ void SimApi::write(Bytes request, Done done) {
     if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
     done({});
   };
+  // SimWaits decides what is too long.
+  if (world_.waits.is_fault_free()) return forward(std::move(request), std::move(then), 60'000);
   // Some clients give up while the leader still has their write.
-  forward(std::move(request), std::move(then),
-          world_.random.chance(0.1) ? 1 + world_.random.below(20) : kTimeoutMs);
+  const bool gives_up = world_.random.chance(0.1);
+  forward(std::move(request), std::move(then), gives_up ? 1 + world_.random.below(20) : kTimeoutMs);
 }
 
 void SimApi::forward(Bytes request, requests::Requests::Then then, std::uint64_t timeout_ms) {

@@ -22,6 +22,8 @@ class SimNode;
 
 // What a simulated member does for its clients: the real proxy to the leader, the real reads on a
 // follower and the real write queue.
+//
+// Promise: while no fault is active, the queue stays within its capacity.
 class SimApi final : private forwarding::LeaderProxy::Dependencies,
                      private forwarding::FollowerReads::Dependencies,
                      private replica::BatchSink,
@@ -49,6 +51,8 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
 
  private:
   class Write;
+
+  void check_backlog();
 
   std::optional<replica::Leader> leader() override;
   bool later(Nanos delay, std::function<void()> work) override;
@@ -79,7 +83,10 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   forwarding::Counters counters_;
   forwarding::LeaderProxy proxy_;
   forwarding::FollowerReads follower_reads_{*this, *this, world_.clock};
-  std::set<std::uint64_t> early_batches_;  // by their first number
+  std::set<std::uint64_t> early_batches_;      // by their first number
+  std::optional<std::uint64_t> delivered_to_;  // as check_backlog() last saw it
+  std::uint64_t delivered_ms_ = 0;             // when that changed
+  const queue::WriteQueue::Limits limits_;
   std::unique_ptr<queue::WriteQueue> queue_;
 };
 

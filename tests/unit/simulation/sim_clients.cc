@@ -107,7 +107,7 @@ class SimClients::RoomWaiter final : public queue::AdmissionWaiter {
   RoomWaiter(SimClients& clients, Shared write, std::unique_ptr<queue::Waiter> waiter)
       : clients_(clients), write_(std::move(write)), waiter_(std::move(waiter)) {}
   std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
-    write_->number = number;
+    clients_.accept(*write_, number);
     if (!waiter_) clients_.acknowledge(*write_);
     return std::move(waiter_);
   }
@@ -125,6 +125,14 @@ SimClients::SimClients(SimWorld& world, const std::vector<std::unique_ptr<SimNod
 void SimClients::set_active(bool active) {
   active_ = active;
   current_.resize(members_.size() * kClientsPerMember);
+  if (!active) return;
+  do {
+    flooder_ = world_.random.below(current_.size());
+  } while (!members_[flooder_ % members_.size()]->is_in_use());
+}
+
+bool SimClients::floods(std::uint64_t client) const {
+  return client == flooder_ && world_.waits.is_fault_free();
 }
 
 void SimClients::work() {
@@ -137,8 +145,13 @@ void SimClients::work() {
       write->outcome = Outcome::kUnknown;
       world_.figures.unknown++;
     }
-    if (active_ && world_.random.chance(eagerness)) begin(client);
+    if (active_ && (floods(client) || world_.random.chance(eagerness))) begin(client);
   }
+  std::erase_if(timed_, [this](const Shared& write) {
+    if (!is_home_up(*write) || !write->home->api().queue().is_settled(write->number)) return false;
+    world_.waits.end(write->wait, {});
+    return true;
+  });
 }
 
 void SimClients::begin(std::uint64_t client) {
@@ -152,16 +165,21 @@ void SimClients::begin(std::uint64_t client) {
   all_.push_back(write);
   current_[client] = write;
   const std::uint32_t level = home.database().view().level();
-  if (!world_.random.chance(0.4))
+  if (!floods(client) && !world_.random.chance(0.4))
     return write_plain(home, write, insert(client, write->seq, false, level));
-  const bool waits = world_.random.chance(0.5);
+  const bool waits = !floods(client) && world_.random.chance(0.5);
   write->fails_in_part = !waits && world_.random.chance(0.1);
   push(home, write, insert(client, write->seq, write->fails_in_part, level), waits);
 }
 
 void SimClients::write_plain(SimNode& home, const Shared& write, Bytes request) {
   const auto send = [this, &home, write, request = std::move(request)] {
-    home.api().write(request, [this, write](const Status& told) { end(*write, told); });
+    const std::uint64_t wait =
+        home.is_member() ? world_.waits.begin(SimWaits::Kind::kPlainWrite) : 0;
+    home.api().write(request, [this, write, wait](const Status& told) {
+      world_.waits.end(wait, told);
+      end(*write, told);
+    });
   };
   // Transactions and libSQL's clients do not wait for the queue.
   if (world_.random.chance(0.8)) return send();
@@ -170,6 +188,12 @@ void SimClients::write_plain(SimNode& home, const Shared& write, Bytes request) 
     if (!is_home_up(*write) || !home.api().queue().is_settled(write->after_number)) return;
     home.calls().later(0, send);
   });
+}
+
+void SimClients::accept(Write& write, std::uint64_t number) {
+  write.number = number;
+  if (write.home->is_member()) write.wait = world_.waits.begin(SimWaits::Kind::kQueuedWrite);
+  if (write.wait != 0) timed_.push_back(all_[write.seq]);
 }
 
 void SimClients::acknowledge(Write& write) {
@@ -184,11 +208,11 @@ void SimClients::push(SimNode& home, const Shared& write, Bytes request, bool wa
   if (waits) waiter = std::make_unique<QueueWaiter>(*this, write);
   const Result<std::uint64_t> number = home.api().queue().push(request, waiter);
   if (number.ok()) {
-    write->number = *number;
+    accept(*write, *number);
     if (!waits) acknowledge(*write);
     return;
   }
-  if (world_.random.chance(0.3)) return end(*write, number.error());
+  if (!floods(write->client) && world_.random.chance(0.3)) return end(*write, number.error());
   home.api().queue().push_when_room(
       std::move(request), std::make_unique<RoomWaiter>(*this, write, std::move(waiter)),
       world_.clock.now() + std::chrono::milliseconds(world_.random.below(2000)));

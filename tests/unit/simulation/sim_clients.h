@@ -21,6 +21,9 @@ namespace rqlite::simulation {
 // unknown outcome at most one. The rows of a client, and of a queue, are in the order in which they
 // were sent. A queued write that was acknowledged has one row even after a crash, unless the power
 // failed within 100 ms. Some have a second statement, which fails and becomes one dead letter.
+//
+// While no fault is active, one client queues writes as fast as they are admitted. SimWaits then
+// times each write, so the bound for queued ones holds only if the queue slows that client down.
 class SimClients {
  public:
   // Creates the table, that of SimJobs, and with transactions those of the bank.
@@ -59,7 +62,8 @@ class SimClients {
     std::uint64_t number = 0;       // in its home's queue; 0: none
     std::uint64_t accepted_ms = 0;  // by that queue
     std::uint64_t after_number =
-        0;  // of a plain write: the last queued write that it has waited for
+        0;                   // of a plain write: the last queued write that it has waited for
+    std::uint64_t wait = 0;  // the ticket of SimWaits
     bool fails_in_part = false;
     Outcome outcome = Outcome::kWaits;
   };
@@ -67,8 +71,10 @@ class SimClients {
   class QueueWaiter;
   class RoomWaiter;
 
+  [[nodiscard]] bool floods(std::uint64_t client) const;
   void begin(std::uint64_t client);
   void push(SimNode& home, const Shared& write, Bytes request, bool waits);
+  void accept(Write& write, std::uint64_t number);
   // Tells a client that does not wait that the queue has accepted its write.
   void acknowledge(Write& write);
   void write_plain(SimNode& home, const Shared& write, Bytes request);
@@ -88,6 +94,8 @@ class SimClients {
   std::vector<Shared> current_;  // of each client
   std::vector<Shared> all_;      // by seq
   std::optional<Stored> last_stored_;
+  std::vector<Shared> timed_;  // queued writes whose wait has not ended
+  std::uint64_t flooder_ = 0;  // a client
   bool active_ = false;
 };
 

@@ -16,6 +16,7 @@ namespace {
 
 // That may join later.
 constexpr std::uint64_t kSpareNodes = 2;
+constexpr std::uint64_t kFaultFreeMs = 2000;
 
 }  // namespace
 
@@ -58,6 +59,7 @@ std::string SimCluster::run() {
   create_tables();
   storm();
   calm();
+  work_without_faults();
   if (ok()) judge();
   world_.figures.seconds = world_.now_ms / 1000;
   return world_.checker.breach();
@@ -154,6 +156,17 @@ void SimCluster::calm() {
   }
 }
 
+void SimCluster::work_without_faults() {
+  world_.note("the clients work without faults");
+  world_.waits.set_fault_free(true);
+  clients_.set_active(true);
+  advance(kFaultFreeMs);
+  clients_.set_active(false);
+  while (ok() && world_.waits.any_write_waits()) advance(100);
+  // Live queries and jobs must catch up, and so must the slow receiver of changes.
+  advance(world_.captures_changes ? 10'000 : 2000);
+}
+
 void SimCluster::advance(std::uint64_t ms) {
   for (; ms > 0 && ok(); ms--) {
     world_.now_ms++;
@@ -180,6 +193,7 @@ void SimCluster::advance(std::uint64_t ms) {
     for (const auto& node : nodes_) {
       if (node->runs()) node->settle();
     }
+    world_.waits.check();
   }
 }
 

@@ -20,11 +20,11 @@ namespace rqlite::simulation {
 
 // The history of a cluster: it is founded, perhaps to begin with a backup. Then comes a storm in
 // which everything that can fail does, while clients write and read and an operator changes the
-// cluster, and then a calm in which it must recover. One thread, simulated time,
-// disks and network; everything follows from the seed.
+// cluster, and then a calm in which it must recover. At last, the clients work without faults. One
+// thread, simulated time, disks and network; everything follows from the seed.
 //
-// Promises: those of SimClients, SimTellers, SimWatchers and SimJobs; a linearizable read finds
-// what was acknowledged before it; members with the same entries have the same content.
+// Promises: those of SimClients, SimTellers, SimWatchers, SimJobs and SimWaits; a linearizable read
+// finds what was acknowledged before it; members with the same entries have the same content.
 class SimCluster {
  public:
   // kAnything: clients also send random statements, with long results that are kept for repeated
@@ -40,6 +40,7 @@ class SimCluster {
   // Likewise. Equal histories have equal numbers.
   [[nodiscard]] std::uint64_t digest() { return world_.random.next(); }
   [[nodiscard]] const SimWorld::Figures& figures() const { return world_.figures; }
+  [[nodiscard]] const SimWaits& waits() const { return world_.waits; }
 
  private:
   [[nodiscard]] bool ok() const { return world_.checker.breach().empty(); }
@@ -48,6 +49,7 @@ class SimCluster {
   void create_tables();
   void storm();
   void calm();
+  void work_without_faults();
   // Lets `ms` pass, or less after a broken promise.
   void advance(std::uint64_t ms);
   void read();

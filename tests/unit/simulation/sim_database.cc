@@ -261,6 +261,8 @@ void SimDatabase::pass_on() {
     std::vector<raft::Committed> batch = next_batch();
     if (batch.empty()) return;
     world_.figures.entries += batch.size();
+    if (view_.level() < command::kLevelMax && index() > raft::Index(1))
+      world_.figures.held_entries += batch.size();
     if (applier_->apply(std::move(batch)) && world_.random.chance(0.7)) applier_->apply_inline();
   }
 }
@@ -365,6 +367,7 @@ void SimDatabase::restored() {
 }
 
 void SimDatabase::on_members(const snapshot::AppliedState& now) {
+  if (passed_on_ > raft::Index(1) && now.state.level > view_.level()) world_.figures.raised++;
   view_.set_level(now.state.level);
   view_.members_changed("c", replica::Membership(now.state.members, now.conf_state), now.index,
                         now.state.former);

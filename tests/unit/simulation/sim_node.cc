@@ -26,8 +26,8 @@ const raft::SegmentLog::Options kSimLogOptions{
 class SeesWrite final : public execution::QuerySink {
  public:
   SeesWrite(SimWorld& world, std::deque<UniqueFunction<void()>>& posted, std::uint64_t seq,
-            std::uint64_t begun_ms)
-      : world_(world), posted_(posted), seq_(seq), begun_ms_(begun_ms) {}
+            std::uint64_t begun_ms, std::uint64_t wait)
+      : world_(world), posted_(posted), seq_(seq), begun_ms_(begun_ms), wait_(wait) {}
 
   void begin(bool) override { count_ = 0; }
   void columns(std::vector<std::string>, std::vector<std::string>) override {}
@@ -41,9 +41,11 @@ class SeesWrite final : public execution::QuerySink {
     posted_.push_back(std::move(work));
     return true;
   }
+  void leave() override { world_.waits.end(wait_, {}); }
   void finished(const Status& status, raft::Index) override {
     // On a slow machine, a read may move to a thread of the pool, whose order no seed decides.
     if (std::this_thread::get_id() != thread_) return;
+    world_.waits.end(wait_, status);
     (status.ok() ? world_.figures.reads : world_.figures.refused_reads)++;
     if (!status.ok() || count_ != 0) return;
     if (world_.load_ms >= begun_ms_) return;  // a load may have removed it
@@ -56,6 +58,7 @@ class SeesWrite final : public execution::QuerySink {
   std::deque<UniqueFunction<void()>>& posted_;
   const std::uint64_t seq_;
   const std::uint64_t begun_ms_;
+  const std::uint64_t wait_;
   std::int64_t count_ = 0;
   const std::thread::id thread_ = std::this_thread::get_id();
 };
@@ -268,6 +271,12 @@ void SimNode::mend_disk() {
 
 bool SimNode::leads() const { return runs() && driver_->status().role == raft::Role::kLeader; }
 
+bool SimNode::is_member() const {
+  return std::ranges::any_of(world_.members, [this](const auto& each) {
+    return each.second->leads() && each.second->members().contains(id_);
+  });
+}
+
 raft::Driver& SimNode::driver() {
   busy_ = true;
   return *driver_;
@@ -284,9 +293,13 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
     builder.begin_statement("SELECT count(*) FROM w WHERE seq = ?");
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(seq)));
   }
-  const auto run = [this, query, seq, begun_ms](execution::Level at) {
+  // Only a leader serves strong reads. The server forwards them, and the simulation does not.
+  const bool is_served = level == execution::Level::kLinearizable || leads();
+  const std::uint64_t wait =
+      is_served && is_member() ? world_.waits.begin(SimWaits::Kind::kRead) : 0;
+  const auto run = [this, query, seq, begun_ms, wait](execution::Level at) {
     reads_->query({.request = query.request, .level = at},
-                  std::make_unique<SeesWrite>(world_, posted_, seq, begun_ms));
+                  std::make_unique<SeesWrite>(world_, posted_, seq, begun_ms, wait));
   };
   if (level != execution::Level::kLinearizable || !api_->follower_reads().is_available()) {
     return run(level);
@@ -296,9 +309,9 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
   for (const auto& [id, member] : world_.members) {
     if (member->runs()) seen = std::max(seen, member->database().applied().value());
   }
-  api_->follower_reads().catch_up([this, run, seen](bool is_current) {
+  api_->follower_reads().catch_up([this, run, seen, wait](bool is_current) {
     (is_current ? world_.figures.follower_reads : world_.figures.refused_reads)++;
-    if (!is_current) return;
+    if (!is_current) return world_.waits.end(wait, {Code::kUnavailable, "the follower is behind"});
     if (database_->applied().value() < seen) {
       world_.checker.fail(
           fmt::format("a linearizable read on a follower misses entry {}", seen.value()));
@@ -345,7 +358,7 @@ void SimNode::settle() {
     driver().tick();
     proposer_->real().long_writes().look();
   }
-  if (random.chance(0.1)) proposer_->cancel_open_write();
+  if (!world_.waits.is_fault_free() && random.chance(0.1)) proposer_->cancel_open_write();
   // Reads from the log take time.
   if (!log_reads_.empty() && random.chance(0.3)) {
     for (const auto& read : std::exchange(log_reads_, {})) read(driver());

@@ -82,6 +82,8 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   [[nodiscard]] raft::RaftId id() const { return id_; }
   [[nodiscard]] std::uint64_t life() const { return life_; }
   [[nodiscard]] bool leads() const;
+  // Whether a leader counts it among the members.
+  [[nodiscard]] bool is_member() const;
   [[nodiscard]] raft::Core::Status status() const { return driver_->status(); }
   [[nodiscard]] bool is_majority_full() const { return runs() && driver_->is_majority_full(); }
   [[nodiscard]] const raft::Members& members() const { return driver_->members(); }

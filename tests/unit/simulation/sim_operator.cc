@@ -32,23 +32,22 @@ const Bytes& database_to_load(const SimWorld& world) {
 void SimOperator::act(Random& random) {
   SimNode* leader = leader_of(nodes_);
   if (leader == nullptr) return;
+  count_roles(*leader);
   if (random.chance(0.1)) load_backup(*leader);
   if (random.chance(0.005)) {
     world_.note(fmt::format("{} loads a database", leader->id().value()));
     leader->load(database_to_load(world_), false);
   }
-  if (random.chance(0.03)) add_member(*leader);
-  if (random.chance(0.02)) remove_member(random, *leader);
+  if (random.chance(world_.changes_roles ? 0.1 : 0.03)) add_member(*leader);
+  if (random.chance(0.02)) remove_member(random, *leader, /*may_leave=*/true);
+  if (world_.changes_roles && random.chance(0.02))
+    remove_member(random, *leader, /*may_leave=*/false);
   if (random.chance(0.1)) leader->scrub(100 + random.below(3000));
   if (random.chance(0.003)) {
     world_.note("history is erased");
     leader->proposer().real().put(command::HistoryErasure(), ignored_outcome());
   }
-  if (const std::uint32_t level = leader->database().view().level();
-      level < command::kLevelMax && random.chance(0.005)) {
-    world_.note(fmt::format("the level rises to {}", level + 1));
-    leader->proposer().real().put(command::LevelRaise{level + 1}, ignored_outcome());
-  }
+  if (random.chance(0.005)) raise_level(*leader);
   switch_off_removed(*leader);
 }
 
@@ -56,6 +55,7 @@ void SimOperator::finish() {
   SimNode* leader = leader_of(nodes_);
   if (leader == nullptr) return;
   load_backup(*leader);
+  if (world_.figures.raised == 0) raise_level(*leader);
   switch_off_removed(*leader);
   for (const auto& node : nodes_) {
     if (node->state() == SimNode::State::kNew && node->runs()) admit(*leader, node->id());
@@ -64,6 +64,25 @@ void SimOperator::finish() {
 
 void SimOperator::load_backup(SimNode& leader) {
   if (leader.database().awaits_backup()) leader.load(database_to_load(world_), true);
+}
+
+void SimOperator::raise_level(SimNode& leader) {
+  const std::uint32_t level = leader.database().view().level();
+  if (level >= command::kLevelMax) return;
+  world_.note(fmt::format("the level rises to {}", level + 1));
+  leader.proposer().real().put(command::LevelRaise{level + 1}, ignored_outcome());
+}
+
+void SimOperator::count_roles(const SimNode& leader) {
+  // A new leader may not have applied the last changes yet.
+  if (leader.status().applied < leader.status().commit) return;
+  for (const raft::RaftId id : leader.members().voters) {
+    voters_.insert(id);
+    world_.figures.promoted += demoted_.erase(id);
+  }
+  for (const raft::RaftId id : leader.members().learners) {
+    if (voters_.contains(id) && demoted_.insert(id).second) world_.figures.demoted++;
+  }
 }
 
 void SimOperator::add_member(SimNode& leader) {
@@ -87,13 +106,15 @@ void SimOperator::admit(SimNode& leader, raft::RaftId id) {
   leader.change_members(raft::ChangeKind::kAddLearner, id);
 }
 
-void SimOperator::remove_member(Random& random, SimNode& leader) {
+void SimOperator::remove_member(Random& random, SimNode& leader, bool may_leave) {
   const raft::Members members = leader.members();
   // The last member that captured a change may have no time to send it.
   if (members.voters.size() < 2 || world_.captures_changes) return;
   const raft::RaftId id = members.voters[random.below(members.voters.size())];
   // add_member() promotes a demoted member again.
-  const bool stays = command::can_demote(leader.database().view().level()) && random.chance(0.5);
+  const bool stays =
+      command::can_demote(leader.database().view().level()) && (!may_leave || random.chance(0.5));
+  if (!stays && !may_leave) return;
   world_.note(fmt::format("{} is {}", id.value(), stays ? "demoted" : "removed"));
   leader.change_members(stays ? raft::ChangeKind::kAddLearner : raft::ChangeKind::kRemove, id);
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -14,8 +15,8 @@
 
 namespace rqlite::simulation {
 
-// The person who operates the cluster: adds and removes members, loads databases, and compares the
-// members' rows in scrubs.
+// The person who operates the cluster: adds, removes, demotes and promotes members, raises a held
+// level, loads databases, and compares the members' rows in scrubs.
 class SimOperator {
  public:
   // All must outlive it.
@@ -32,11 +33,15 @@ class SimOperator {
 
  private:
   void load_backup(SimNode& leader);
+  void raise_level(SimNode& leader);
   // Switches members off that were removed, as soon as a majority knows that they were.
   void switch_off_removed(SimNode& leader);
+  // Counts the changes of roles that have taken effect.
+  void count_roles(const SimNode& leader);
   void add_member(SimNode& leader);
   void admit(SimNode& leader, raft::RaftId id);
-  void remove_member(Random& random, SimNode& leader);
+  // Takes the vote from a member, which is then removed or demoted.
+  void remove_member(Random& random, SimNode& leader, bool may_leave);
 
   SimWorld& world_;
   const std::vector<std::unique_ptr<SimNode>>& nodes_;
@@ -44,6 +49,8 @@ class SimOperator {
   // The last entry of the leader that knew of the removal, and its term, by removed member. A
   // majority knows of the removal once that leader has committed a later entry.
   std::map<raft::RaftId, std::pair<raft::Term, raft::Index>> removed_;
+  std::set<raft::RaftId> voters_;   // that any leader has had
+  std::set<raft::RaftId> demoted_;  // and not promoted since
 };
 
 }  // namespace rqlite::simulation

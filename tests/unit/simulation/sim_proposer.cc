@@ -45,7 +45,9 @@ SimProposer::SimProposer(SimNode& node, SimWorld& world, SimFileSystem& files)
 void SimProposer::write(replica::DeferredWrite write, const sqlite::Budget& budget) {
   if (!node_.runs()) return;
   if (write.origin) {
-    const Nanos timeout = std::chrono::seconds(world_.random.chance(0.1) ? 60 : 0);
+    // Below level 6, some requests are refused for having one.
+    const bool has_timeout = !world_.waits.is_fault_free() && world_.random.chance(0.1);
+    const Nanos timeout = std::chrono::seconds(has_timeout ? 60 : 0);
     return proposer_.write_request(std::move(write.batch), {write.origin, timeout},
                                    watch(*write.origin, std::move(write.callback)));
   }
@@ -107,7 +109,10 @@ void SimProposer::propose(Bytes command, std::unique_ptr<replica::WriteCallback>
   std::optional<command::Command> entry = command::decode_command(command);
   CHECK(entry.has_value());
   entry->header.seed = world_.checker.proposes();
-  if (entry->header.is_open) world_.figures.open_entries++;
+  if (entry->header.is_open) {
+    world_.figures.open_entries++;
+    world_.waits.note_long_write();
+  }
   if (!entry->requests.empty()) lower_limits(*entry);
   node_.driver().propose(
       std::make_unique<replica::WriteProposal>(encode_again(*entry), std::move(callback)));
@@ -137,7 +142,8 @@ replica::Resources SimProposer::measure() {
                          .captures_changes = world_.captures_changes};
   if (node_.has_full_disk()) now.free_bytes = DiskSpace(files_, "/data").free_bytes();
   // Another program takes the disk for a moment.
-  if (is_short_of_space_ && world_.random.chance(0.03)) now.free_bytes = 0;
+  if (is_short_of_space_ && !world_.waits.is_fault_free() && world_.random.chance(0.03))
+    now.free_bytes = 0;
   return now;
 }
 

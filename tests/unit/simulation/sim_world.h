@@ -14,6 +14,7 @@
 #include "raft/raft_checker.h"
 #include "raft/sim_network.h"
 #include "simulation/sim_receiver.h"
+#include "simulation/sim_waits.h"
 #include "storage/command/command.h"
 #include "storage/dedup/outcome_journal.h"
 #include "storage/execution/scrub_reader.h"
@@ -31,7 +32,10 @@ inline snapshot::Member sim_member(raft::RaftId id) {
 // random numbers, so a history follows from the seed.
 struct SimWorld {
   SimWorld(std::uint64_t seed, bool with_transactions)
-      : random(seed), captures_changes(seed % 3 == 0), has_transactions(with_transactions) {}
+      : random(seed),
+        captures_changes(seed % 3 == 0),
+        changes_roles(seed % 4 == 1),
+        has_transactions(with_transactions) {}
 
   // A snapshot as another member gets it.
   struct Content {
@@ -71,6 +75,7 @@ struct SimWorld {
     std::uint64_t late_commits = 0;
     std::uint64_t snapshots_in_late_rounds = 0;  // times that one was due or in progress
     std::uint64_t early_batches = 0;             // before the end of the one before
+    std::uint64_t full_queues = 0;               // milliseconds of each, while no fault was active
     std::uint64_t spool_syncs = 0;
     std::uint64_t replayed = 0;  // queued writes that a start found in its spool
     std::uint64_t dead_letters = 0;
@@ -79,6 +84,10 @@ struct SimWorld {
     std::uint64_t follower_reads = 0;    // linearizable, without forwarding
     std::uint64_t joined = 0;            // members
     std::uint64_t removed = 0;           // likewise
+    std::uint64_t demoted = 0;           // likewise
+    std::uint64_t promoted = 0;          // members that had been demoted
+    std::uint64_t held_entries = 0;      // applied below the highest level
+    std::uint64_t raised = 0;            // members that have applied a new level
     std::uint64_t loads = 0;             // databases that replaced the one before
     std::uint64_t scrubbed = 0;          // parts of the database that two members have compared
     std::uint64_t opened_elsewhere = 0;  // databases, by another program
@@ -120,6 +129,7 @@ struct SimWorld {
   FakeClock clock;
   raft::SimNetwork network{random};
   raft::RaftChecker checker;
+  SimWaits waits{now_ms, checker};
   Figures figures;
   std::vector<std::string> faults;
   std::map<std::uint64_t, Bytes> entries;            // the commands by index
@@ -138,6 +148,7 @@ struct SimWorld {
   // What kind of cluster this is.
   const bool awaits_backup = random.chance(0.2);
   const bool captures_changes;  // not left to chance, so that a few histories are enough
+  const bool changes_roles;     // often; likewise
   const bool has_transactions;
   SimReceiver receiver;
   std::map<std::pair<raft::RaftId, std::uint64_t>, std::shared_ptr<const Content>> snapshots;

@@ -3,16 +3,21 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstdint>
 #include <cstdlib>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "fakes/seeds.h"
 #include "simulation/shorter_history.h"
 #include "simulation/sim_cluster.h"
+#include "simulation/sim_waits.h"
 
 namespace rqlite::simulation {
 namespace {
+
+using Sum = std::map<std::string, std::uint64_t>;  // of figures, by name
 
 constexpr const char* kLeaveOut = "RQLITE_LEAVE_OUT";
 
@@ -42,8 +47,7 @@ std::string explain(std::uint64_t seed, SimCluster::Load load, const std::string
                      seed, kLeaveOut, to_text(left_out));
 }
 
-void add_transactions(const SimWorld::Figures::Transactions& figures,
-                      std::map<std::string, std::uint64_t>& sum) {
+void add_transactions(const SimWorld::Figures::Transactions& figures, Sum& sum) {
   sum["transactions committed"] += figures.commits;
   sum["transactions that only read"] += figures.audits;
   sum["transactions rolled back"] += figures.rollbacks;
@@ -55,64 +59,94 @@ void add_transactions(const SimWorld::Figures::Transactions& figures,
   sum["transactions unknown"] += figures.unknown;
 }
 
-void run_histories(SimCluster::Load load, std::uint64_t count) {
+void add_figures(SimCluster::Load load, const SimCluster& cluster, Sum& sum) {
+  const SimWorld::Figures& figures = cluster.figures();
+  sum["histories"]++;
+  sum["simulated seconds"] += figures.seconds;
+  sum["entries"] += figures.entries;
+  sum["pauses"] += figures.pauses;
+  sum["writes that did not fit"] += figures.does_not_fit;
+  sum["open entries"] += figures.open_entries;
+  sum["runs ahead"] += figures.runs_ahead;
+  sum["late commits"] += figures.late_commits;
+  sum["late rounds with a snapshot"] += figures.snapshots_in_late_rounds;
+  sum["cancelled"] += figures.cancelled;
+  sum["early batches"] += figures.early_batches;
+  sum["stalls"] += figures.stalls;
+  sum["snapshots"] += figures.snapshots;
+  sum["drains"] += figures.drains;
+  sum["installed"] += figures.installed;
+  sum["compared"] += figures.compared;
+  sum["starts"] += figures.starts;
+  sum["deaths by disk"] += figures.deaths_by_disk;
+  sum["acknowledged"] += figures.acknowledged;
+  sum["repeated"] += figures.repeated;
+  sum["unknown"] += figures.unknown;
+  sum["refused"] += figures.refused;
+  sum["queued"] += figures.queued;
+  sum["full queues"] += figures.full_queues;
+  sum["spool syncs"] += figures.spool_syncs;
+  sum["replayed"] += figures.replayed;
+  sum["dead letters"] += figures.dead_letters;
+  sum["stops"] += figures.stops;
+  sum["reads"] += figures.reads;
+  sum["refused reads"] += figures.refused_reads;
+  sum["follower reads"] += figures.follower_reads;
+  sum["joined"] += figures.joined;
+  sum["removed"] += figures.removed;
+  sum["demoted"] += figures.demoted;
+  sum["promoted again"] += figures.promoted;
+  if (load == SimCluster::Load::kInserts) {
+    sum["entries at a held level"] += figures.held_entries;
+    sum["levels raised"] += figures.raised;
+  }
+  sum["loads"] += figures.loads;
+  sum["scrubbed"] += figures.scrubbed;
+  sum["opened elsewhere"] += figures.opened_elsewhere;
+  sum["deliveries"] += figures.deliveries;
+  sum["past states"] += figures.past_states;
+  sum["job runs"] += figures.job_runs;
+  sum["failed job runs"] += figures.failed_job_runs;
+  sum["live runs"] += figures.live.runs;
+  sum["live events"] += figures.live.events;
+  sum["live moves"] += figures.live.moves;
+  sum["live streams unavailable"] += figures.live.unavailable;
+  sum["live streams broken"] += figures.live.broken;
+  if (load == SimCluster::Load::kTransactions) add_transactions(figures.transactions, sum);
+  for (const auto& [kind, ms] : cluster.waits().longest_ms()) {
+    std::uint64_t& longest = sum[fmt::format("longest {} in ms", SimWaits::name_of(kind))];
+    longest = std::max(longest, ms);
+  }
+}
+
+void run_history(std::uint64_t seed, SimCluster::Load load, const LeftOut& left_out, Sum& sum) {
+  const CurrentSeed current(seed);
+  SimCluster cluster(seed, load, left_out);
+  const std::string breach = cluster.run();
+  if (!breach.empty()) {
+    FAIL() << "seed " << seed << ": " << breach << "\n"
+           << (left_out.empty() ? explain(seed, load, breach) : cluster.story());
+  }
+  add_figures(load, cluster, sum);
+}
+
+// Any run must reach the figures in `required`, however small its share of the seeds. It takes more
+// seeds for that if necessary, because any change of the code gives each seed another history.
+void run_histories(SimCluster::Load load, std::uint64_t count,
+                   const std::vector<std::string>& required = {}) {
   const LeftOut left_out = left_out_by_environment();
   const std::vector<std::uint64_t> all = seeds(count);
-  std::map<std::string, std::uint64_t> sum;
-  for (const std::uint64_t seed : all) {
-    const CurrentSeed current(seed);
-    SimCluster cluster(seed, load, left_out);
-    const std::string breach = cluster.run();
-    if (!breach.empty()) {
-      FAIL() << "seed " << seed << ": " << breach << "\n"
-             << (left_out.empty() ? explain(seed, load, breach) : cluster.story());
+  Sum sum;
+  for (const std::uint64_t seed : all)
+    ASSERT_NO_FATAL_FAILURE(run_history(seed, load, left_out, sum));
+  if (!all.empty() && std::getenv("RQLITE_SEEDS") == nullptr) {
+    constexpr std::uint64_t kHistoriesMax = 20;
+    std::uint64_t seed = all.back();
+    for (const std::string& name : required) {
+      while (sum[name] == 0 && sum["histories"] < kHistoriesMax)
+        ASSERT_NO_FATAL_FAILURE(run_history(++seed, load, left_out, sum));
+      EXPECT_GT(sum[name], 0U) << "no history has reached: " << name;
     }
-    const SimWorld::Figures& figures = cluster.figures();
-    sum["histories"]++;
-    sum["simulated seconds"] += figures.seconds;
-    sum["entries"] += figures.entries;
-    sum["pauses"] += figures.pauses;
-    sum["writes that did not fit"] += figures.does_not_fit;
-    sum["open entries"] += figures.open_entries;
-    sum["runs ahead"] += figures.runs_ahead;
-    sum["late commits"] += figures.late_commits;
-    sum["late rounds with a snapshot"] += figures.snapshots_in_late_rounds;
-    sum["cancelled"] += figures.cancelled;
-    sum["early batches"] += figures.early_batches;
-    sum["stalls"] += figures.stalls;
-    sum["snapshots"] += figures.snapshots;
-    sum["drains"] += figures.drains;
-    sum["installed"] += figures.installed;
-    sum["compared"] += figures.compared;
-    sum["starts"] += figures.starts;
-    sum["deaths by disk"] += figures.deaths_by_disk;
-    sum["acknowledged"] += figures.acknowledged;
-    sum["repeated"] += figures.repeated;
-    sum["unknown"] += figures.unknown;
-    sum["refused"] += figures.refused;
-    sum["queued"] += figures.queued;
-    sum["spool syncs"] += figures.spool_syncs;
-    sum["replayed"] += figures.replayed;
-    sum["dead letters"] += figures.dead_letters;
-    sum["stops"] += figures.stops;
-    sum["reads"] += figures.reads;
-    sum["refused reads"] += figures.refused_reads;
-    sum["follower reads"] += figures.follower_reads;
-    sum["joined"] += figures.joined;
-    sum["removed"] += figures.removed;
-    sum["loads"] += figures.loads;
-    sum["scrubbed"] += figures.scrubbed;
-    sum["opened elsewhere"] += figures.opened_elsewhere;
-    sum["deliveries"] += figures.deliveries;
-    sum["past states"] += figures.past_states;
-    sum["job runs"] += figures.job_runs;
-    sum["failed job runs"] += figures.failed_job_runs;
-    sum["live runs"] += figures.live.runs;
-    sum["live events"] += figures.live.events;
-    sum["live moves"] += figures.live.moves;
-    sum["live streams unavailable"] += figures.live.unavailable;
-    sum["live streams broken"] += figures.live.broken;
-    if (load == SimCluster::Load::kTransactions) add_transactions(figures.transactions, sum);
   }
   // A simulation in which nothing happens proves nothing. A few histories, as with sanitizers, may
   // lack rare events, and a higher bound would fail by chance.
@@ -127,7 +161,10 @@ void run_histories(SimCluster::Load load, std::uint64_t count) {
 }
 
 TEST(SimulationTest, InsertsAreStoredOnceWhateverFails) {
-  run_histories(SimCluster::Load::kInserts, 20);
+  run_histories(SimCluster::Load::kInserts, 20,
+                {"late rounds with a snapshot", "demoted", "promoted again",
+                 "entries at a held level", "levels raised", "full queues", "longest read in ms",
+                 "longest plain write in ms", "longest queued write in ms"});
 }
 
 TEST(SimulationTest, MembersStayEqualWithAnyStatementsWhateverFails) {

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "common/base/status.h"
+#include "raft/raft_checker.h"
+
+namespace rqlite::simulation {
+
+// Checks how long clients wait while no fault is active, in simulated time. Whatever begins then
+// must succeed within its bound.
+//
+// A message takes up to 20 ms, so a forwarded request takes up to 80 ms. It may wait for those of
+// other clients, and for a snapshot that paces the writes. A full queue has 21 requests, and the
+// slowest one sends them singly. Long writes hold all others up, so their time comes on top.
+class SimWaits {
+ public:
+  enum class Kind : std::uint8_t {
+    kRead,         // linearizable or strong
+    kPlainWrite,   // through any member
+    kQueuedWrite,  // from its acceptance until it is applied: the age of the backlog
+  };
+  static constexpr std::uint64_t kReadMsMax = 250;
+  static constexpr std::uint64_t kPlainWriteMsMax = 400;
+  static constexpr std::uint64_t kQueuedWriteMsMax = 4000;
+  static constexpr std::uint64_t kLongWriteMs = 120;  // three entries, one after the other
+
+  // Both must outlive it.
+  SimWaits(const std::uint64_t& now_ms, raft::RaftChecker& checker)
+      : now_ms_(now_ms), checker_(checker) {}
+
+  void set_fault_free(bool is_fault_free) { is_fault_free_ = is_fault_free; }
+  [[nodiscard]] bool is_fault_free() const { return is_fault_free_; }
+
+  // Returns the ticket for end(), or 0 while faults are active.
+  [[nodiscard]] std::uint64_t begin(Kind kind);
+  // Ignores 0, and a wait that has ended before.
+  void end(std::uint64_t ticket, const Status& outcome);
+  // The leader has proposed an open entry.
+  void note_long_write();
+  // Fails the history if a wait has exceeded its bound.
+  void check();
+
+  // The longest wait of each kind that has ended, without the time of long writes.
+  [[nodiscard]] const std::map<Kind, std::uint64_t>& longest_ms() const { return longest_ms_; }
+  [[nodiscard]] bool any_write_waits() const;
+  static const char* name_of(Kind kind);
+
+ private:
+  struct Wait {
+    Kind kind;
+    std::uint64_t since_ms;  // later by the time of long writes, and so perhaps in the future
+  };
+
+  [[nodiscard]] std::uint64_t length_ms(const Wait& wait) const;
+
+  const std::uint64_t& now_ms_;
+  raft::RaftChecker& checker_;
+  bool is_fault_free_ = false;
+  std::uint64_t last_ticket_ = 0;
+  std::uint64_t long_write_ends_ms_ = 0;
+  std::map<std::uint64_t, Wait> waits_;  // by ticket
+  std::map<Kind, std::uint64_t> longest_ms_;
+};
+
+}  // namespace rqlite::simulation
