@@ -35,6 +35,8 @@ QUICK_FILES = {"test_cluster.py"}
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs with `scripts/test all`, but not with `scripts/test`")
+    config.addinivalue_line("markers", "heavy: a slow test that CI runs only if its own file has changed")
+    config.addinivalue_line("markers", "needs_idle_machine: a slow test that only the whole slow tier runs")
     config.addinivalue_line("markers", "fast_elections: the test waits for one, so its members get FAST")
     config.addinivalue_line("markers", "no_elections: the test freezes the leader, so its members get STEADY")
 

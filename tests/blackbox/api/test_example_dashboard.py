@@ -63,6 +63,7 @@ def wait_until_chart_moves(browser):
         eventually(lambda: shown() != before, within=60)
 
 
+@pytest.mark.heavy
 def test_chart_goes_on_when_the_leader_is_killed(start, browser, home):
     busy, *ports = free_ports(8)
     with socket.create_server((HOST, busy)):

@@ -48,6 +48,7 @@ exec "$@"
 
 
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_statements_with_temporary_files_work_on_read_only_root(make_node, home):
     if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode != 0:
         pytest.skip("only root may make a system read-only")

@@ -344,6 +344,7 @@ def test_replay_is_marked_on_every_member(trio):
 # How much is kept.
 
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_newest_100000_keys_are_remembered(start_queue):
     node = start_queue()
     body = [[INSERT, "a"]]

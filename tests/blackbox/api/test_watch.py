@@ -190,6 +190,7 @@ def test_query_follows_the_clock_without_a_write(node):
 
 
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_clients_that_never_read_take_bounded_memory_and_do_not_delay_a_stop(node):
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))

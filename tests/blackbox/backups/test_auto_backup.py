@@ -325,6 +325,7 @@ def test_s3_keeps_latest_backups_and_each_can_be_restored(make_member, s3, backu
     eventually(lambda: not any((node.data / "restore").exists() for node in nodes))
 
 
+@pytest.mark.heavy
 def test_s3_upload_of_large_database_is_multipart(start, s3, backups):
     node = start(*backups.backup(s3.place("large"), no_compress=True, verify="restore"))
     node.client.must("CREATE TABLE foo(name)", "INSERT INTO foo VALUES(zeroblob(20000000))")
@@ -436,6 +437,7 @@ def test_upload_to_unreachable_storage_fails(start, backups):
 
 # Google Cloud Storage.
 
+@pytest.mark.heavy
 def test_gcs_backup_is_stored_expired_and_restored(start, gcs, backups):
     node = start(*backups.backup(gcs.place("dir/db"), timestamp=True, keep=1, interval="1s"))
     node.client.must(TABLE)

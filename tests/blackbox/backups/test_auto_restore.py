@@ -79,6 +79,7 @@ def test_cluster_begins_empty_after_failed_download_if_configured(lone):
     node.client.must("CREATE TABLE precious(name)")
 
 
+@pytest.mark.heavy
 def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup", mebibytes=30))
     place = s3.place()

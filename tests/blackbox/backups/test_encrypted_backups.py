@@ -116,6 +116,7 @@ def test_restores_what_age_has_encrypted(start, backups, s3, key, other_key, siz
 
 
 @pytest.mark.parametrize("kind", ["s3", "gcs"])
+@pytest.mark.heavy
 def test_backup_is_verified_restored_and_continued(start, backups, request, key, kind):
     place = request.getfixturevalue(kind).place()
     backup = (*backups.backup(place, verify="restore"), *key.recipient)

@@ -186,6 +186,7 @@ def test_load_of_sql_text_reports_unknown_outcome(trio, padding, said):
 
 @pytest.mark.parametrize("victim", ["the leader", "a follower"])
 @pytest.mark.fast_elections
+@pytest.mark.heavy
 def test_kill_of_leader_during_load_leaves_old_or_new_database(trio, home, victim):
     trio.leader().client.must("INSERT INTO t(v) VALUES('before')")
     content = database(home, *rows_of(60000))

@@ -256,6 +256,7 @@ def test_last_remaining_member_joins_no_other_cluster_after_crash(make_member):
 
 
 @pytest.mark.fast_elections
+@pytest.mark.heavy
 def test_restarted_member_with_slow_replay_stays_member(make_member):
     """Behind a slow statement in its log; nobody whom it is told to join answers."""
     first = make_member()

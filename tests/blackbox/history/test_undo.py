@@ -171,6 +171,7 @@ def is_applied(client, rows, status):
 
 
 @pytest.mark.fast_elections
+@pytest.mark.heavy
 def test_undo_that_is_cancelled_or_loses_its_leader_can_be_sent_again(trio):
     rows = 100_000
     client = [recording(node) for node in trio][1]

@@ -59,6 +59,7 @@ def value(metric):
     return int(point["asInt"])
 
 
+@pytest.mark.heavy
 def test_a_collector_receives_all_counters(start_collector, start_node):
     collector = start_collector()
     node = start_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure",

@@ -117,6 +117,7 @@ def test_queued_writes_through_any_node(trio):
         assert node.rows() == 3
 
 
+@pytest.mark.heavy
 def test_write_applied_by_followers_queue_is_readable_on_leader(trio):
     """Also while the leader has so much to do that followers are ahead of it, and behind."""
     leader, follower = trio.leader(), trio.followers()[0]
@@ -284,6 +285,7 @@ def test_freshness_limits_time_since_contact_with_leader(trio):
 
 
 @pytest.mark.fast_elections
+@pytest.mark.heavy
 def test_freshness_strict_limits_age_of_applied_data(trio):
     """Two writes that take long: while the second is applied, what the first did is old."""
     follower = trio.followers()[0]

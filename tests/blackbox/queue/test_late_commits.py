@@ -39,6 +39,7 @@ def check_rows(node, numbers):
 
 @pytest.mark.parametrize("end", ["kill", "stop"])
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_requests_are_stored_once_and_in_order(start_node, end):
     node = start_node("-write-queue-timeout", "50ms")
     node.client.must(*SCHEMA)
@@ -51,6 +52,7 @@ def test_requests_are_stored_once_and_in_order(start_node, end):
 
 @pytest.mark.parametrize("victim", [0, 1])
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_queue_of_a_follower_survives_a_kill(trio, victim):
     trio[0].client.must("DROP TABLE t", *SCHEMA)
     numbers = itertools.count()
@@ -63,6 +65,7 @@ def test_queue_of_a_follower_survives_a_kill(trio, victim):
 
 
 @pytest.mark.slow
+@pytest.mark.needs_idle_machine
 def test_queued_writes_that_are_long_still_hold_back_their_senders(start_node):
     node = start_node("-write-queue-capacity", "16")
     node.client.must("CREATE TABLE t(n)")

@@ -210,6 +210,7 @@ def test_half_closed_connection_counts_as_disconnect(stuck):
     assert lines(stuck.client) == stuck.lines
 
 
+@pytest.mark.needs_idle_machine
 def test_many_requests_waiting_for_full_queue_are_refused_at_their_timeout(stuck):
     def write():
         client = stuck.node.new_client()

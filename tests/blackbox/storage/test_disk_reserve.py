@@ -172,6 +172,7 @@ def test_large_wal_does_not_take_the_reserve(start_node, home, request):
 
 
 @pytest.mark.parametrize("sizes", [(80, 80, 80), (300, 80, 80), (80, 100, 300)])
+@pytest.mark.heavy
 def test_cluster_stops_while_a_majority_can_still_delete(make_member, home, request, sizes):
     nodes = make_member.all
     for number, size in enumerate(sizes):

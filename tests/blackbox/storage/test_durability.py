@@ -38,6 +38,7 @@ def dump(client, *tables):
 # kill -9
 
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_acknowledged_writes_survive_repeated_kills(start_node):
     node = start_node(*SNAPSHOTS)
     node.client.must(TABLE)

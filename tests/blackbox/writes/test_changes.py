@@ -105,6 +105,7 @@ def test_batches_shrink_to_size_limit_of_receiver(start_node, receiver, tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.heavy
 def test_a_large_statement_needs_little_memory(start_node, receiver, tmp_path):
     node = start_node("-cdc-config", config(tmp_path, endpoint=receiver.url, row_ids_only=False))
     without_capture = start_node()

@@ -44,6 +44,7 @@ def test_reads_continue_and_any_node_cancels(trio):
     assert [values(node) for node in trio] == [["before", "after"]] * 3
 
 
+@pytest.mark.heavy
 def test_cancelled_queued_write_is_a_dead_letter_and_the_others_keep_their_order(trio):
     follower = trio[1]
     for statement in [INSERT, "a"], ENDLESS, [INSERT, "b"], LONG, [INSERT, "c"]:
@@ -109,6 +110,7 @@ def test_recovery_drops_an_open_entry_at_the_end_of_the_log(trio):
 
 
 @pytest.mark.fast_elections
+@pytest.mark.heavy
 def test_forwarded_write_begins_again_after_a_failover(trio):
     leader = trio.leader()
     follower = trio.followers()[0]
@@ -121,6 +123,7 @@ def test_forwarded_write_begins_again_after_a_failover(trio):
     assert [values(node) for node in trio] == [["once", 10_000_000]] * 3
 
 
+@pytest.mark.heavy
 def test_large_open_entries_reach_a_follower_that_restarts(make_member, home):
     nodes = start_trio(make_member, "-vacuum-into-dir", str(home))
     leader, follower, _ = nodes
@@ -184,6 +187,7 @@ def test_timeout_and_cancel_end_a_write_that_reads_behind_large_values(node):
     assert node.client.execute([lookup], db_timeout="200ms").results == [{"error": "execute timeout"}]
 
 
+@pytest.mark.heavy
 def test_long_sql_has_only_one_first_attempt(node):
     node.client.must(TABLE)
     indexes = [node.client.execute([LONG], "raft_index").json["raft_index"] for _ in range(3)]
@@ -191,6 +195,7 @@ def test_long_sql_has_only_one_first_attempt(node):
     assert indexes == [indexes[0], indexes[0] + 2, indexes[0] + 4]
 
 
+@pytest.mark.needs_idle_machine
 def test_member_joins_and_leaves_between_long_writes(make_member):
     first = make_member()
     first.start()
@@ -204,6 +209,7 @@ def test_member_joins_and_leaves_between_long_writes(make_member):
     assert [each.result().results[0].get("rows_affected") for each in slow] == [1] * 6
 
 
+@pytest.mark.needs_idle_machine
 def test_write_is_stored_although_its_follower_has_stopped_waiting(trio):
     leader, follower = trio.leader(), trio.followers()[0]
     earlier = begin(leader, [ENDLESS])
