@@ -24,7 +24,8 @@ from storages import S3, Backups
 # test would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-# `scripts/test` leaves out tests that start a cluster, mount a disk, or need a browser, etcd or Go.
+# `scripts/test` leaves out tests that start a cluster, mount a disk, or need a browser, etcd or Go,
+# unless they have the mark `quick`.
 # Tests that take more than a second of CPU time have the mark `slow` themselves.
 SLOW_FIXTURES = {"make_member", "browser", "small_disk", "small_disks", "hanging_disk", "names",
                  "backups", "s3"}
@@ -35,6 +36,7 @@ QUICK_FILES = {"test_cluster.py"}
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs with `scripts/test all`, but not with `scripts/test`")
+    config.addinivalue_line("markers", "quick: runs with `scripts/test`, whatever its fixtures and its file")
     config.addinivalue_line("markers", "heavy: a slow test that CI runs only if its own file has changed")
     config.addinivalue_line("markers", "needs_idle_machine: a slow test that only the whole slow tier runs")
     config.addinivalue_line("markers", "fast_elections: the test waits for one, so its members get FAST")
@@ -45,7 +47,7 @@ def pytest_configure(config):
 def pytest_collection_modifyitems(items):
     for item in items:
         is_slow = item.path.name in SLOW_FILES or SLOW_FIXTURES & set(item.fixturenames)
-        if is_slow and item.path.name not in QUICK_FILES:
+        if is_slow and item.path.name not in QUICK_FILES and not item.get_closest_marker("quick"):
             item.add_marker("slow")
 
 

@@ -46,6 +46,7 @@ def test_forwarded_read_ends_with_its_client(trio, route):
     abandon_read(trio, *READS[route])
 
 
+@pytest.mark.quick
 def test_forwarded_read_ends_with_its_websocket(trio):
     client = HranaSocket(trio[1]).start()
     client.send("execute", stream_id=0, stmt=statement(ENDLESS))

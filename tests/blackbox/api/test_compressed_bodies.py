@@ -100,6 +100,7 @@ def test_small_body_with_large_content_leaves_the_shared_threads_free(start_node
     assert cpu_ticks(node, "http-large") > 0.7 * cpu_ticks(node, "http-")
 
 
+@pytest.mark.quick
 def test_follower_forwards_the_content(trio):
     body = gzip.compress(json.dumps([[INSERT, "a" * 500_000]]).encode())
     assert post(trio[1].client, body, path="/db/execute").results[0]["rows_affected"] == 1

@@ -325,6 +325,7 @@ def test_keys_survive_a_restart(start_queue, stop, snapshot):
 
 # In a cluster.
 
+@pytest.mark.quick
 def test_replay_is_marked_on_every_member(trio):
     for first in trio:
         for once_way in (PLAIN, QUEUED):

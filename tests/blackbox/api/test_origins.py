@@ -98,6 +98,7 @@ def test_single_origin_is_named_in_every_response(start_node):
     assert reply.headers["Access-Control-Allow-Origin"] == PAGE and "Vary" not in reply.headers
 
 
+@pytest.mark.quick
 def test_follower_checks_origin_before_forwarding(trio):
     client = trio.followers()[0].client
     assert write(client, BROWSERS["in clear"]).status == 403

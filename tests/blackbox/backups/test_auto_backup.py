@@ -56,6 +56,7 @@ def plain(content):
 
 # Directories.
 
+@pytest.mark.quick
 def test_backup_to_directory_follows_changes(start, backups, home):
     node = start(*backups.backup(directory(home / "place")))
     place = home / "place"
@@ -404,6 +405,7 @@ def test_backup_and_restore_retry_when_storage_is_busy(start, s3, backups):
     assert other.client.column("SELECT name FROM foo") == ["fiona"]
 
 
+@pytest.mark.quick
 def test_stop_does_not_wait_for_stalled_upload(start, s3, backups):
     node = start(*backups.backup(s3.place("stalled/db")))
     node.client.must(TABLE)
@@ -412,6 +414,7 @@ def test_stop_does_not_wait_for_stalled_upload(start, s3, backups):
     node.await_log("upload service shutting down")
 
 
+@pytest.mark.quick
 def test_expired_credentials_are_replaced_at_the_next_check(start, s3, backups, home):
     shared = home / "credentials"
     text = "[default]\naws_access_key_id = key\naws_secret_access_key = secret\n"
@@ -453,6 +456,7 @@ def test_gcs_backup_is_stored_expired_and_restored(start, gcs, backups):
 
 # What ends a start.
 
+@pytest.mark.quick
 def test_invalid_backup_configuration_is_fatal(make_node, backups, home):
     def last_line(*flags):
         node = in_environment(make_node(*flags))
@@ -477,6 +481,7 @@ def test_invalid_backup_configuration_is_fatal(make_node, backups, home):
         "open /nonexistent: no such file or directory")
 
 
+@pytest.mark.quick
 def test_failed_restore_download_is_fatal_unless_configured_otherwise(make_node, start, s3, backups):
     node = in_environment(make_node(*backups.restore(s3.place("none"))))
     code, log = node.fail_to_start()
@@ -488,6 +493,7 @@ def test_failed_restore_download_is_fatal_unless_configured_otherwise(make_node,
     assert counts(node, "downloader")["num_downloads_fail"] == 1
 
 
+@pytest.mark.quick
 def test_restore_of_file_that_is_no_database_is_fatal(make_node, s3, backups):
     s3.put("text", b"CREATE TABLE foo(id)")
     node = in_environment(make_node(*backups.restore(s3.place("text"))))

@@ -44,6 +44,7 @@ def readiness(node):
         return ""
 
 
+@pytest.mark.quick
 def test_cluster_refuses_requests_until_backup_is_restored(lone, s3):
     node = lone()
     eventually(lambda: AWAITS in readiness(node) and "the server answered 404" in readiness(node))
@@ -62,6 +63,7 @@ def test_cluster_refuses_requests_until_backup_is_restored(lone, s3):
     eventually(lambda: names(node) == ["from the backup", "later"])
 
 
+@pytest.mark.quick
 def test_client_may_load_a_database_instead_of_the_backup(lone):
     node = lone()
     eventually(lambda: AWAITS in readiness(node))
@@ -97,6 +99,7 @@ def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, back
     assert names(other) == ["from the backup"]
 
 
+@pytest.mark.quick
 def test_removed_member_joins_again_without_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup"))
     flags = ("-bootstrap-expect", "3", *backups.restore(s3.place()))

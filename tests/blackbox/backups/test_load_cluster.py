@@ -25,6 +25,7 @@ def check_equal(nodes):
     assert len({dump(node) for node in nodes}) == 1
 
 
+@pytest.mark.quick
 def test_sql_text_goes_through_any_node(trio):
     for node in trio:
         reply = node.client.send("POST", "/db/load", "INSERT INTO t(v) VALUES(1), (2)")
@@ -64,6 +65,7 @@ def test_redirect_parameter_returns_301_to_leader(trio):
     assert reply.headers["Location"] == f"http://{trio.leader().address}/db/load?redirect&pretty"
 
 
+@pytest.mark.quick
 def test_leader_checks_permission_to_load(make_member, home):
     users = [home / f"users{i}.json" for i in range(2)]
     users[0].write_text(json.dumps([user("*", "ready", "status", "join", "execute", "query")]))
@@ -79,6 +81,7 @@ def test_leader_checks_permission_to_load(make_member, home):
     assert first.rows("strong") == 0
 
 
+@pytest.mark.quick
 def test_boot_is_refused_in_cluster(trio, home):
     content = database(home, "CREATE TABLE other(n)")
     for node in trio:
@@ -116,6 +119,7 @@ def test_database_file_is_loaded_through_any_node(trio, home):
         assert not list((node.data / "aside").iterdir())
 
 
+@pytest.mark.quick
 def test_damaged_database_file_is_refused_by_any_node(trio, home):
     damaged = bytearray(database(home, *rows_of(100)))
     damaged[5000:9000] = b"\1" * 4000

@@ -24,6 +24,7 @@ def test_wrong_name_is_refused(make_node, name):
     assert code == 1 and "-database must have" in log
 
 
+@pytest.mark.quick
 def test_request_for_another_namespace_gets_404(shop):
     def insert(namespace):
         return shop.client.send("POST", "/db/execute", [[INSERT, namespace]], {"X-Namespace": namespace})
@@ -36,6 +37,7 @@ def test_request_for_another_namespace_gets_404(shop):
 
 
 @pytest.mark.parametrize("name", ["blog", "default"])
+@pytest.mark.quick
 def test_new_node_of_another_database_cannot_join(shop, make_member, name):
     stray = make_member("-database", name, "-join", shop.raft_address, "-join-attempts", "1")
     code, log = stray.fail_to_start()
@@ -55,6 +57,7 @@ def test_member_can_be_renamed(shop, make_member):
     assert reply.status == 200 and "error" not in reply.text
 
 
+@pytest.mark.quick
 def test_nodes_of_two_databases_do_not_bootstrap_together(make_member):
     nodes = [make_member("-database", name, "-bootstrap-expect", "2") for name in ("red", "green")]
     for node in nodes:

@@ -50,6 +50,7 @@ def hosts(nodes):
     return ["env", "RQLITE_DISCO_DNS_HOSTS=" + ",".join(node.raft_address for node in nodes)]
 
 
+@pytest.mark.quick
 def test_dns_hosts_from_environment_bootstrap_cluster(make_nodes):
     nodes = make_nodes(3, "-disco-mode", "dns", "-bootstrap-expect", "3")
     for node in nodes:
@@ -119,6 +120,7 @@ def test_invalid_dns_hosts_in_environment_are_reported(make_nodes):
     ("consul-kv", '{"address":"http://a"}', "failed to start discovery service: "),
     ("etcd-kv", '{"endpoints":7}', "failed to start discovery service: "),
 ])
+@pytest.mark.quick
 def test_invalid_discovery_configuration_is_fatal(make_nodes, mode, config, message):
     expect = ("-bootstrap-expect", "1") if "dns" in mode else ()
     [node] = make_nodes(1, "-disco-mode", mode, "-disco-config", config, *expect)

@@ -72,6 +72,7 @@ def test_members_restart_without_node_named_in_join_flag(trio):
     assert trio[2].rows("strong") == 2
 
 
+@pytest.mark.quick
 def test_leadership_is_transferred_to_named_node(trio):
     for target in ("2", "3", "1"):
         for node in trio:
@@ -198,6 +199,7 @@ def test_stopping_leader_transfers_leadership(trio):
     assert trio.leader() is not old
 
 
+@pytest.mark.quick
 def test_stopping_leader_keeps_leadership_if_configured(make_member):
     nodes = [make_member("-raft-shutdown-stepdown=false")]
     nodes[0].start()
@@ -257,6 +259,7 @@ def test_write_that_is_not_in_the_log_follows_a_transfer(trio, path):
     assert len(answers) - unknown <= trio.leader().rows("strong") <= len(answers)
 
 
+@pytest.mark.quick
 def test_queued_writes_survive_leader_change(trio):
     """Each is there once, in the order of its node's queue, whoever leads."""
     stop = threading.Event()

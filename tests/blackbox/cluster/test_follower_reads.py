@@ -39,6 +39,7 @@ def counts(node):
               for route in ("query", "request", "script"))}
 
 
+@pytest.mark.quick
 def test_followers_and_read_only_nodes_serve_linearizable_reads(trio, make_member):
     leader, follower, _ = trio
     copy = make_member("-raft-non-voter", first=leader)
@@ -103,6 +104,7 @@ def test_after_reports_bad_values_and_timeouts(node, route):
     assert reply.text.startswith(f"timeout waiting for index {SOON}: this node has applied index ")
 
 
+@pytest.mark.quick
 def test_after_from_another_cluster_is_refused_by_every_member(trio):
     for node in trio:
         eventually(lambda: "names no write of this cluster" in node.client.query(

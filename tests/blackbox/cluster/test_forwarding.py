@@ -3,6 +3,8 @@
 import signal
 from urllib.parse import quote
 
+import pytest
+
 from figures import value
 from members import INSERT
 from node import eventually
@@ -42,6 +44,7 @@ def test_follower_stops_while_leader_is_unresponsive(hasty_trio):
 
 # Clients that go away.
 
+@pytest.mark.quick
 def test_leader_cancels_forwarded_read_when_client_disconnects(trio):
     leader, follower = trio.leader(), trio.followers()[0]
     in_use = lambda: leader.client.status("store.sqlite3.conn_pool_stats.ro.in_use")
@@ -54,6 +57,7 @@ def test_leader_cancels_forwarded_read_when_client_disconnects(trio):
 
 # A leader that refuses.
 
+@pytest.mark.quick
 def test_follower_returns_refusal_of_leader_unchanged(trio):
     leader, follower = trio.leader(), trio.followers()[0]
     said = [node.client.execute(["ATTACH 'other' AS other"]) for node in (leader, follower)]
@@ -71,6 +75,7 @@ def test_backup_error_is_equal_on_all_nodes(trio):
         assert reply.status == 500 and "unable to open database" in reply.text
 
 
+@pytest.mark.quick
 def test_error_for_removing_last_voter_is_equal_on_all_nodes(make_member):
     first = make_member()
     first.start()

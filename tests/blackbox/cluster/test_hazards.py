@@ -80,6 +80,7 @@ def test_single_node_cluster_is_not_added_to_other_cluster(make_member):
 
 # 4: a voter that cannot be reached.
 
+@pytest.mark.quick
 def test_node_with_untrusted_certificate_does_not_become_voter(make_member, home):
     """It can reach the leader, but the leader refuses its certificate: as a voter it would cost the
     only other one its majority."""
@@ -325,6 +326,7 @@ def test_read_only_node_refuses_only_voter_with_older_data(voter_and_reader):
     assert answer.status == 503 and why in answer.text
 
 
+@pytest.mark.quick
 def test_copy_of_live_only_voter_does_not_start_elsewhere(voter_and_reader, make_member):
     voter, reader = voter_and_reader
     copy = make_member(name="1")

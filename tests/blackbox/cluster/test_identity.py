@@ -34,6 +34,7 @@ def named(node, name):
     node.flags = ("-node-id", name, *node.flags[2:])
 
 
+@pytest.mark.quick
 def test_new_http_address_needs_no_join(trio):
     leader, third = trio[0], trio[2]
     before = joins(leader)
@@ -79,6 +80,7 @@ def test_single_node_may_change_its_address(make_member):
     assert second.rows() == 2
 
 
+@pytest.mark.quick
 def test_only_voter_may_change_its_address_and_read_only_nodes_follow(make_member):
     first = make_member()
     first.start()
@@ -95,6 +97,7 @@ def test_only_voter_may_change_its_address_and_read_only_nodes_follow(make_membe
     assert first.rows() == 2
 
 
+@pytest.mark.quick
 def test_single_node_may_change_its_id(make_member):
     first = make_member()
     first.start()
@@ -118,6 +121,7 @@ def test_node_with_new_id_keeps_old_one_without_join(trio):
     assert ids(shown(trio[0])) == ["1", "2", "3"]
 
 
+@pytest.mark.quick
 def test_join_with_new_id_at_same_address_replaces_old_id(trio):
     third = trio[2]
     assert third.stop() == 0

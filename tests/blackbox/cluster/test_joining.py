@@ -52,6 +52,7 @@ def test_every_node_logs_current_leader(trio):
         eventually(lambda: is_said(node, trio[1]))
 
 
+@pytest.mark.quick
 def test_joining_node_gets_existing_data(make_member):
     first = make_member()
     first.start()
@@ -72,6 +73,7 @@ def test_repeated_join_of_member_changes_nothing(trio):
     assert ids(trio[0].client.send("GET", "/nodes").json) == ["1", "2", "3"]
 
 
+@pytest.mark.quick
 def test_node_joins_through_follower(trio, make_member):
     fourth = make_member(first=trio.followers()[0])
     fourth.start()
@@ -87,6 +89,7 @@ def test_ready_member_lists_itself(trio, make_member):
         assert known[member.flags[1]]["voter"] == (not flags)
 
 
+@pytest.mark.quick
 def test_unreachable_node_is_not_added(make_member, home):
     """It would count against the majority of the one that let it in, for good."""
     first = make_member()
@@ -101,6 +104,7 @@ def test_unreachable_node_is_not_added(make_member, home):
     first.client.must(TABLE)
 
 
+@pytest.mark.quick
 def test_linearizable_read_right_after_membership_change_succeeds(make_member):
     """No write comes between, and none has to."""
     first = make_member()
@@ -196,6 +200,7 @@ def test_join_without_tls_to_node_with_tls_is_reported(make_member, home):
     assert "serving HTTP" not in log
 
 
+@pytest.mark.quick
 def test_single_node_cluster_does_not_join_other_cluster(make_member):
     first, other = make_member(), make_member()
     first.start()
@@ -279,6 +284,7 @@ def test_restarted_member_with_slow_replay_stays_member(make_member):
     eventually(lambda: second.rows() == 2)
 
 
+@pytest.mark.quick
 def test_duplicate_id_of_live_node_is_refused(trio, make_member):
     twin = make_member("-join-attempts", "1", first=trio[0], name="2")
     code, log = twin.fail_to_start()
@@ -287,6 +293,7 @@ def test_duplicate_id_of_live_node_is_refused(trio, make_member):
     assert len(trio[0].client.send("GET", "/nodes").json) == 3
 
 
+@pytest.mark.quick
 def test_node_with_empty_disk_joins_as_new_member(trio):
     third = trio[2]
     for v in range(20):
@@ -303,6 +310,7 @@ def test_node_with_empty_disk_joins_as_new_member(trio):
     assert trio[0].client.status("store.raft.num_peers") == 2
 
 
+@pytest.mark.quick
 def test_member_with_new_address_is_updated_by_join(trio):
     third = trio[2]
     assert third.stop() == 0

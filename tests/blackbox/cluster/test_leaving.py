@@ -34,6 +34,7 @@ def members(node):
     return ids(node.client.send("GET", "/nodes").json)
 
 
+@pytest.mark.quick
 def test_follower_leaves_cluster_at_stop(start_trio):
     trio = start_trio(LEAVES)
     assert trio[2].stop() == 0
@@ -47,6 +48,7 @@ def test_follower_leaves_cluster_at_stop(start_trio):
     trio[0].client.must([INSERT, 1])
 
 
+@pytest.mark.quick
 def test_leader_leaves_cluster_at_stop(start_trio):
     trio = start_trio(LEAVES)
     trio[0].client.must([INSERT, 1])
@@ -128,6 +130,7 @@ def test_node_stays_member_without_flag(start_trio):
     assert INITIATING not in trio[2].log()
 
 
+@pytest.mark.quick
 def test_single_node_cannot_leave(make_member):
     node = make_member(LEAVES)
     node.start()
@@ -230,6 +233,7 @@ def test_a_removal_waits_for_the_next_leader(start_trio):
     eventually(lambda: members(asked) == ["2", "3"])
 
 
+@pytest.mark.quick
 def test_removed_follower_keeps_running(start_trio):
     trio = start_trio("-raft-remove-shutdown")
     assert trio[0].client.send("DELETE", "/remove", {"id": "3"}).status == 200

@@ -84,6 +84,7 @@ def check_that_all_is_well(trio):
 
 # Who may say something.
 
+@pytest.mark.quick
 def test_request_without_cluster_id_is_refused(trio):
     leader = trio.leader()
     for node in (leader, trio.followers()[0]):
@@ -99,6 +100,7 @@ def test_request_without_cluster_id_is_refused(trio):
                 ["num_execute_req"])
 
 
+@pytest.mark.quick
 def test_request_with_cluster_id_but_no_secret_is_refused(trio):
     """Every node that asks gets it, and backups name it."""
     [known] = cluster_of(trio[0]).values()
@@ -114,6 +116,7 @@ def test_request_with_cluster_id_but_no_secret_is_refused(trio):
     check_that_all_is_well(trio)
 
 
+@pytest.mark.quick
 def test_joining_node_is_added_only_by_contacted_cluster(make_member):
     """Somebody asks in its name, which any cluster believes: the node answers where it is said to be."""
     stranger, nobody = make_member(), make_member()
@@ -178,6 +181,7 @@ def test_malformed_requests_are_refused(trio):
     check_that_all_is_well(trio)
 
 
+@pytest.mark.quick
 def test_malformed_queue_batch_of_member_is_refused(trio):
     known = cluster_of(trio[0])
     sender = raft_id(trio[1])
@@ -197,6 +201,7 @@ def test_leader_reports_applied_index(trio):
     check_that_all_is_well(trio)
 
 
+@pytest.mark.quick
 def test_forwarded_request_needs_valid_login(make_member, home):
     users = home / "users.json"
     users.write_text(json.dumps([user("ops", "all"), user("bob", "query")]))
@@ -397,6 +402,7 @@ def test_stream_of_incompatible_release_is_refused(trio, release, why):
     assert status == 403 and why in text
 
 
+@pytest.mark.quick
 def test_malformed_message_closes_only_its_stream(trio):
     """Frames that are none, messages that are none, and of who is no member."""
     node = trio.leader()

@@ -186,6 +186,7 @@ def test_node_missing_in_its_peers_file_becomes_no_member(trio):
     assert trio[0].leader_address() == "" and trio[0].rows() == 0
 
 
+@pytest.mark.quick
 def test_kill_after_recovery_does_not_repeat_it(trio):
     """Both once more, one of them with a process that died before it could rename the file."""
     trio[0].client.must([INSERT, 1])
@@ -347,6 +348,7 @@ def test_peers_file_before_each_start_of_healthy_cluster_changes_nothing(trio):
     assert trio[0].client.status("store.raft.latest_configuration") == cluster
 
 
+@pytest.mark.quick
 def test_peers_file_with_other_members_changes_nothing_while_there_is_a_leader(trio):
     assert trio[2].stop() == 0
     put(trio[2], peers(*trio[1:]))
@@ -357,6 +359,7 @@ def test_peers_file_with_other_members_changes_nothing_while_there_is_a_leader(t
     assert trio[2].rows() == 1 and members(trio[2]) == ["1", "2", "3"]
 
 
+@pytest.mark.quick
 def test_new_nodes_with_same_peers_file_bootstrap_one_cluster(make_member):
     nodes = Nodes(make_member("-node-id", str(name)) for name in (1, 2, 3))
     launch_with(peers(*nodes), *nodes)

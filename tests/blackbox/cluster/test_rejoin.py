@@ -41,6 +41,7 @@ def rejoin(nodes, node):
     eventually(lambda: not (node.data / "removed").exists())
 
 
+@pytest.mark.quick
 def test_returning_member_gets_missed_entries_instead_of_snapshot(trio):
     """Each takes a snapshot when it stops; the log from before it is still there."""
     for v in range(20):
@@ -99,6 +100,7 @@ def test_removed_node_logs_instructions_once(trio):
     assert "was removed from its cluster" not in trio[0].log()
 
 
+@pytest.mark.quick
 def test_node_removed_while_down_rejoins(trio):
     assert trio[2].stop() == 0
     before = identity(trio[2])
@@ -133,6 +135,7 @@ def test_node_removed_before_first_data_rejoins_with_new_raft_id(make_member, sm
     assert second.rows() == 1
 
 
+@pytest.mark.quick
 def test_queued_writes_of_removed_node_are_stored(make_member):
     nodes = start_trio(make_member, *HOLD)
     third = nodes[2]

@@ -72,6 +72,7 @@ def replacements(node):
     return node.client.status("store.scrub.replacements")
 
 
+@pytest.mark.quick
 def test_scrub_of_equal_members_finds_nothing(trio):
     fill(trio.leader().client)
     for node in trio:
@@ -145,6 +146,7 @@ def test_leader_and_read_only_node_with_different_damage_are_both_repaired(trio,
                                  level="none").results[0]["values"] == [["unchanged"]]
 
 
+@pytest.mark.quick
 def test_difference_between_two_members_is_only_reported(make_member):
     first = make_member()
     first.start()

@@ -174,6 +174,7 @@ def test_rolling_upgrade_under_load_loses_no_write(trio):
     check_equal(trio)
 
 
+@pytest.mark.quick
 def test_node_of_earlier_release_cannot_join(make_member):
     first = make_member()
     first.program = NEXT

@@ -1,5 +1,7 @@
 """History on several nodes."""
 
+import pytest
+
 from archives import restored
 from members import INSERT, TABLE
 from node import eventually
@@ -46,6 +48,7 @@ def test_error_of_leader_suggests_another_member(make_member):
     assert values(follower, "noleader", at=name, after=name) == [1]
 
 
+@pytest.mark.quick
 def test_list_of_a_new_member_says_which_writes_it_lacks(make_member):
     leader = make_member()
     leader.start()

@@ -228,6 +228,7 @@ def test_values_appear_as_stored(agent):
         assert repr(row) == repr([*values[:5], "AP8=", None]), tool
 
 
+@pytest.mark.quick
 def test_retry_with_a_key_names_the_original_write_on_any_node(start_pair):
     nodes = start_pair()
     agents = [Agent(node) for node in nodes]
@@ -264,6 +265,7 @@ def test_write_without_a_quorum_tells_the_truth_and_its_retry_stores_it_once(sta
     assert agent.rows("SELECT v FROM t ORDER BY v") == [[key] for key in keys]
 
 
+@pytest.mark.quick
 def test_write_follows_the_queued_writes_of_its_node(make_member):
     leader = make_member(*HOLD)
     leader.start()

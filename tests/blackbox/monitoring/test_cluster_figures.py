@@ -45,6 +45,7 @@ def json_type():
 
 # The forms.
 
+@pytest.mark.quick
 def test_all_counters_exist_from_start(make_member):
     node = make_member()
     node.start()
@@ -141,6 +142,7 @@ FORWARDED = [
 ]
 
 
+@pytest.mark.quick
 def test_forwarded_requests_are_counted_on_both_nodes(trio):
     leader, follower = trio.leader(), trio.followers()[0]
     for send, here, there in FORWARDED:
@@ -338,6 +340,7 @@ def test_join_is_counted_on_contacted_node(trio, make_member):
     assert counts(follower, "store")["num_joins"] == 0
 
 
+@pytest.mark.quick
 def test_reaped_members_are_counted(make_member):
     first = make_member("-raft-reap-read-only-node-timeout", "500ms")
     first.start()
@@ -353,6 +356,7 @@ def test_reaped_members_are_counted(make_member):
 
 # /metrics, of each member.
 
+@pytest.mark.quick
 def test_lag_of_members_is_shown(trio):
     leader, follower = trio.leader(), trio.followers()[0]
     name = follower.flags[1]
@@ -418,6 +422,7 @@ def test_elections_and_leader_changes_are_counted(trio):
         assert value(node, "rqlite_raft_leader_changes_total") > changes
 
 
+@pytest.mark.quick
 def test_snapshot_transfers_are_counted(make_member):
     first = make_member()
     first.start()

@@ -3,14 +3,11 @@
 import re
 import subprocess
 
-import pytest
-
 from node import ROOT, RQLITED
 
 PAGE = "docs/reference/metrics.md"
 
 
-@pytest.mark.slow
 def test_metrics_page_is_up_to_date():
     page = subprocess.run([ROOT / "scripts/document-metrics", RQLITED], stdout=subprocess.PIPE, text=True,
                           check=True)

@@ -91,6 +91,7 @@ def test_a_collector_receives_all_counters(start_collector, start_node):
         "running": True}
 
 
+@pytest.mark.quick
 def test_stop_sends_last_counters_over_tls(start_collector, start_node, home):
     authority = Authority(home, "authority")
     server, client = authority.issue("server"), authority.issue("client")
@@ -117,6 +118,7 @@ def test_invalid_collector_certificate_is_refused_unless_configured(start_collec
     assert "cannot send metrics" not in lax.log()
 
 
+@pytest.mark.quick
 def test_log_has_first_failure_and_recovery(start_collector, start_node):
     [port] = free_ports(1)
     node = start_node("-otlp-endpoint", f"{HOST}:{port}", "-otlp-insecure",

@@ -97,6 +97,7 @@ def test_full_letters_stop_only_the_user_who_has_filled_them(make_node, auth):
 
 
 @pytest.mark.parametrize("flags", [(), ("-cluster-level-max", "7")])
+@pytest.mark.quick
 def test_selection_reaches_other_nodes_only_if_all_know_it(make_member, auth, flags):
     first = start(make_member(*auth, *flags))
     second = start(make_member(*auth, *flags, "-join-as", "root", first=first))

@@ -451,6 +451,7 @@ def test_stop_of_joining_member_stores_accepted_writes(trio, nowhere, number):
     assert trio[0].rows("strong") == 20
 
 
+@pytest.mark.quick
 def test_stop_of_joining_leader_stores_writes_before_leadership_transfer(trio, nowhere):
     trio, node = trio, trio[2]
     start_joining(node, nowhere, *HOLD)

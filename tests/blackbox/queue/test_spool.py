@@ -130,6 +130,7 @@ def pair(make_member):
     return leader, reader
 
 
+@pytest.mark.quick
 def test_plain_write_follows_queued_writes_on_a_follower(pair):
     check_plain_writes_follow(pair[1])
 

@@ -89,6 +89,7 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
     node.start()
 
 
+@pytest.mark.quick
 def test_vacuum_into_writes_into_no_members_data(trio):
     leader = trio.leader()
     other = next(node for node in trio if node is not leader)

@@ -124,6 +124,7 @@ def test_keys_alone_protect_a_node_and_are_reloaded(make_node, flags, key, home)
     assert status(bearer(other.issue())) == 200
 
 
+@pytest.mark.quick
 def test_token_works_through_a_follower(make_member, flags, key):
     leader = start(make_member(*flags))
     follower = start(make_member(*flags, "-join-as", "root", first=leader))
