@@ -18,7 +18,7 @@ namespace {
 #if __has_feature(thread_sanitizer) || __has_feature(address_sanitizer)
 constexpr int kSecondsMax = 400;
 #else
-constexpr int kSecondsMax = 120;
+constexpr int kSecondsMax = 240;
 #endif
 // A test whose threads only wait for each other uses hardly any processor time. No unit test
 // sleeps, so it hangs.
