@@ -1,4 +1,5 @@
-"""The container's entrypoint, with the command lines of docs/operations/kubernetes.md and of rqlite's Helm chart."""
+"""The container's entrypoint, with the command lines of docs/operations/kubernetes.md and of rqlite's
+Helm chart."""
 
 import json
 import os

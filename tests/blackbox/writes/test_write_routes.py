@@ -43,7 +43,8 @@ def on_every_route(first, *others, combines_variants=False, with_pattern=False,
     if with_pattern or os.environ.get("RQLITE_AT_SCALE"):
         chosen += [case._replace(has_pattern=True) for case in chosen if case.is_limited]
     return pytest.mark.parametrize("case", [
-        pytest.param(case, id=str(case), marks=() if is_quick(case) else pytest.mark.slow) for case in chosen])
+        pytest.param(case, id=str(case), marks=() if is_quick(case) else pytest.mark.slow)
+        for case in chosen])
 
 
 EACH_KIND = CHANGE, NO_CHANGE, FAILURE, LONG
@@ -229,7 +230,8 @@ def test_cancelled_write_leaves_nothing_and_says_so(trial):
 
 
 @on_every_route(FAILURE, CHANGE, NO_CHANGE, LONG, LATE_FAILURE, ORPHAN, TOO_MANY_ROWS, NO_RIGHT, TIMEOUT,
-                combines_variants=True, with_pattern=True, also_quick=lambda case: case.write is TOO_MANY_ROWS)
+                combines_variants=True, with_pattern=True,
+                also_quick=lambda case: case.write is TOO_MANY_ROWS)
 def test_reported_outcome_is_what_is_stored(trial):
     trial.start()
     outcome = trial.run()
