@@ -173,11 +173,15 @@ Status read_tokens_issued_after(dom::element value, UserEntry& entry) {
   if (value.is_null()) return {};
   if (entry.user == "*") return invalid("the user * has no tokens");
   std::string_view text;
-  if (value.get_string().get(text) == simdjson::SUCCESS) {
+  // Without a zone, a date or a local time would leave the newest tokens valid.
+  constexpr std::size_t kDateLength = 10;
+  if (value.get_string().get(text) == simdjson::SUCCESS &&
+      text.find_first_of("Zz+-", kDateLength) != std::string_view::npos) {
     entry.tokens_issued_after = parse_date_time(text);
   }
-  return entry.tokens_issued_after ? Status()
-                                   : invalid(R"(not a time such as "2027-01-04T12:00:00Z")");
+  return entry.tokens_issued_after
+             ? Status()
+             : invalid(R"(not a time with its zone, such as "2027-01-04T12:00:00Z")");
 }
 
 void warn_of_name(UserEntry& entry) {

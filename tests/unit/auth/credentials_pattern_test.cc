@@ -116,7 +116,8 @@ TEST_F(PatternTest, ErrorNamesTheEntry) {
     load({sensors_, R"("usernames": ")" + pattern + "\", " + inserts_into("a")});
     EXPECT_THAT(error_, HasSubstr("entry 2: usernames \"" + pattern + "\": a pattern is a prefix"));
   }
-  for (const char* date : {"\"yesterday\"", "\"2027-02-30T00:00:00Z\"", "\"\"", "1799064000"}) {
+  for (const char* date : {"\"yesterday\"", "\"2027-02-30T00:00:00Z\"", "\"\"", "1799064000",
+                           "\"2027-01-04\"", "\"2027-01-04 12:00:00\""}) {
     load({sensors_ + R"(, "tokens_issued_after": )" + date});
     EXPECT_THAT(error_, HasSubstr("entry 1: tokens_issued_after of sensor-*: not a time")) << date;
   }
