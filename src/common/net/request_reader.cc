@@ -40,11 +40,15 @@ bool names_a_version(const beast::flat_buffer& received) {
   return is_digit(line[start + 6]) && line[start + 7] == '.' && is_digit(line[start + 8]);
 }
 
-// Whether these bytes, which follow a complete request, cannot be the method of the next one.
+// Whether these bytes, which follow a complete request, cannot begin the next one.
 bool begins_no_request(std::string_view rest) {
   rest.remove_prefix(std::min(rest.find_first_not_of("\r\n"), rest.size()));
   const std::size_t end = rest.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ");
-  return end != std::string_view::npos && (end == 0 || rest[end] != ' ');
+  if (end == std::string_view::npos) return false;
+  if (end == 0 || rest[end] != ' ') return true;
+  // SQL begins with capitals too, but goes on with no path or URL.
+  const std::string_view target = rest.substr(end + 1, 4);
+  return !target.starts_with('/') && !std::string_view("http").starts_with(target);
 }
 
 // Whether one of the Connection fields names `option`.

@@ -17,6 +17,10 @@ def test_body_without_a_length_gets_411(emptied_queue, path):
         assert statuses(exchange(emptied_queue, head(path, *lines) + ROW.encode())) == [411]
 
 
+def test_script_without_a_length_is_not_taken_for_the_next_request(emptied_queue):
+    assert statuses(exchange(emptied_queue, head("/db/load") + b"CREATE TABLE t(a);")) == [411]
+
+
 def test_rows_need_a_length_even_if_their_body_has_not_arrived(emptied_queue):
     assert statuses(exchange(emptied_queue, head("/db/rows/log"))) == [411]
 
