@@ -59,17 +59,18 @@ def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_n
     (home / "users.json").write_text(json.dumps([device, *others]))
     node, owner = start_node("-auth", home / "users.json"), basic("o", "p")
     node.client.send("POST", "/db/execute", [
-        "CREATE TABLE readings(device TEXT NOT NULL, time INTEGER, celsius REAL, PRIMARY KEY(device, time))",
+        "CREATE TABLE readings(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time))",
         "CREATE VIEW my_readings AS SELECT time, celsius FROM readings WHERE device = current_user()",
         "CREATE TRIGGER add_reading INSTEAD OF INSERT ON my_readings BEGIN "
         "INSERT INTO readings VALUES (current_user(), new.time, new.celsius); END"], owner)
     for celsius in 1, 1, 2:
-        node.client.send("POST", "/db/rows/my_readings?wait", {"time": 0, "celsius": celsius}, basic("sensor-1", "p"))
+        reading = {"time": 0, "celsius": celsius}
+        node.client.send("POST", "/db/rows/my_readings?wait", reading, basic("sensor-1", "p"))
     settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}", "RQLITE_USER": "o:p",
                 "RQLITE_HOST": f"http://{node.host}:{node.port}"}
     subprocess.run(["bash", "-ec", *blocks("Migrate the recipe of 0.7.0")], cwd=EXAMPLE, check=True,
                    env=os.environ | settings)
-    reply = node.client.send("POST", "/db/query", ["SELECT device, celsius FROM readings ORDER BY seq"], owner)
+    reply = node.client.send("POST", "/db/query", ["SELECT device, celsius FROM readings ORDER BY 2"], owner)
     assert reply.json["results"][0]["values"] == [["sensor-1", 1], ["sensor-1", 2]]
 
 
