@@ -1,6 +1,9 @@
 #include "services/backup/retries.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <string>
 #include <utility>
 
 #include "common/base/text.h"
@@ -13,6 +16,20 @@ using namespace std::chrono_literals;
 
 constexpr int kAttempts = 5;
 constexpr Nanos kFirstPause = 500ms;
+
+// A connection that was dropped silently must not hold up a small request for minutes. AWS advises
+// repeating one after 2 s. The time doubles, and the last attempts have no such limit, so a storage
+// that is only slow still works.
+constexpr int kImpatientAttempts = 3;
+constexpr Nanos kFirstSmallTimeout = 2s;
+constexpr std::uint64_t kSmallBytesMax = 512 << 10;
+
+// A download may be large, and the service may take long to join the parts of an upload.
+bool is_small(const curl::Request& request) {
+  const std::uint64_t bytes = request.upload ? request.upload->size : request.body.size();
+  return !request.on_piece && bytes <= kSmallBytesMax &&
+         request.url.find("uploadId=") == std::string::npos;
+}
 
 }  // namespace
 
@@ -48,12 +65,16 @@ Send with_retries(Send send, const Clock& clock, Sleeper& sleeper) {
         return request.on_piece(piece);
       };
     }
-    Nanos pause = kFirstPause;
-    for (int left = kAttempts - 1;; left--, pause *= 2) {
+    for (int failed = 0;; failed++) {
+      attempt.timeout = has_timeout ? deadline - clock.now() : Nanos::zero();
+      if (failed < kImpatientAttempts && is_small(request)) {
+        const Nanos limit = kFirstSmallTimeout * (1 << failed);
+        attempt.timeout = has_timeout ? std::min(attempt.timeout, limit) : limit;
+      }
       Result<curl::Response> outcome = send(attempt);
-      if (left == 0 || has_passed_data || !may_pass(outcome)) return outcome;
+      if (failed + 1 == kAttempts || has_passed_data || !may_pass(outcome)) return outcome;
+      const Nanos pause = kFirstPause * (1 << failed);
       if (later(clock.now(), pause) >= deadline || !sleeper.sleep(pause)) return outcome;
-      if (has_timeout) attempt.timeout = deadline - clock.now();
     }
   };
 }

@@ -14,8 +14,8 @@ namespace rqlite::backup {
 bool may_pass(const Result<curl::Response>& outcome);
 
 // Returns a `send` that repeats a request while may_pass(), a few times, with pauses that double.
-// Keeps to the request's timeout. Does not repeat a download that has passed data on. The last two
-// must outlive the result.
+// Repeats a small request after seconds without a response. Keeps to the request's timeout. Does
+// not repeat a download that has passed data on. The last two must outlive the result.
 Send with_retries(Send send, const Clock& clock, Sleeper& sleeper);
 Network with_retries(const Network& network, const Clock& clock, Sleeper& sleeper);
 

@@ -64,6 +64,24 @@ TEST_F(RetriesTest, KeepsToTheTimeout) {
   EXPECT_EQ(server_.seen().back().request.timeout, 500ms);
 }
 
+TEST_F(RetriesTest, OnlySmallRequestsAreRepeatedSoon) {
+  const auto timeouts_of = [this](const curl::Request& request) {
+    const std::size_t first = server_.seen().size();
+    send(request);
+    std::vector<Nanos> timeouts;
+    for (std::size_t i = first; i < server_.seen().size(); i++)
+      timeouts.push_back(server_.seen()[i].request.timeout);
+    return timeouts;
+  };
+  replies_ = {Status(Code::kDeadline, "it hangs")};
+  EXPECT_THAT(timeouts_of({.url = "u", .body = "small"}), ElementsAre(2s, 4s, 8s, 0s, 0s));
+  const auto take = [](BytesView) { return Status(); };
+  for (const curl::Request& large : {curl::Request{.url = "u", .body = Bytes(1 << 20, 'x')},
+                                     curl::Request{.url = "u", .on_piece = take}}) {
+    EXPECT_THAT(timeouts_of(large), ElementsAre(0s, 0s, 0s, 0s, 0s));
+  }
+}
+
 TEST_F(RetriesTest, DownloadThatDeliveredDataIsNotRepeated) {
   Bytes got;
   Send breaks = [](const curl::Request& request) -> Result<curl::Response> {
