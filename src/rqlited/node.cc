@@ -639,8 +639,8 @@ Status Node::open_to_all() {
     return !queue_->is_idle() || store_->database().applied_index() < queue_->applied_index();
   };
   restore_.open({*store_, history_.recorder(), [this](bool has) { cluster_->set_has_backup(has); },
-                 refuse_writes, has_queued_writes,
-                 [this] { return queue_->report().dead_letters; }});
+                 [this](const std::string& why) { cluster_->hold_back_writes(why); }, refuse_writes,
+                 has_queued_writes, [this] { return queue_->report().dead_letters; }});
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber, history, services_->live_queries});
   return {};

@@ -8,7 +8,6 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/node.h"
-#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
@@ -40,16 +39,9 @@ void Node::fail_hard(const Status& why) {
 }
 
 bool Node::resumes_after_handover() {
-  using Resume = restore::Service::Resume;
-  const Resume way = restore_.resume();
-  if (way == Resume::kNot) return false;
-  if (way == Resume::kByRestore) {
-    FileSystem& files = posix_file_system();
-    Status status = files.replace_file(paths_.handed_over(), {});
-    if (status.ok())
-      status = replica::decide_fresh_start(files, paths_, store_->member().cluster_id()).status();
-    if (!status.ok()) fail_hard(status);
-  }
+  const Result<bool> resumes = restore_.resumes();
+  if (!resumes.ok()) fail_hard(resumes.error());
+  if (!*resumes) return false;
   // All writes are archived, and the other members may have stopped already.
   stop({.queue_timeout = 0s, .request_timeout = 0s}, /*completes_archive=*/false);
   return true;
@@ -62,7 +54,7 @@ bool Node::stop(const Drain::Options& options, bool completes_archive) {
   // Without a queue, the node has accepted no request.
   const bool is_complete = !queue_ || Drain(*this, archive, clock_, sleeper, options).run();
   // Before the services that it uses.
-  const bool has_left_nothing = restore_.end_handover(is_complete, has_cluster_);
+  const bool has_left_nothing = restore_.end_stop(is_complete, has_cluster_);
   teardown_.run();
   exported_.send_last();
   return is_complete && has_left_nothing;

@@ -1,8 +1,9 @@
 """Containers without a disk replace each other under load, with the manual's configuration.
 
-The storage is SeaweedFS if WEED names its program. DEPLOYMENTS, FAILED_DEPLOYMENTS and OUTAGE_SECONDS set
-the size."""
+The storage is SeaweedFS if WEED names its program. DEPLOYMENTS, STALLED_DEPLOYMENTS, FAILED_DEPLOYMENTS and
+OUTAGE_SECONDS set the size. With EARLIER_RQLITED, some stalled deployments go back to that release."""
 
+import collections
 import itertools
 import json
 import os
@@ -22,11 +23,13 @@ from fault_run import new_seed
 from members import Member
 from node import ROOT, RQLITED, eventually, launch
 from seaweedfs import WEED, SeaweedFs
+from stalling_link import StallingLink
 from storages import S3, in_environment
 from writers import INSERT, TABLE
 
 EARLIER = os.environ.get("EARLIER_RQLITED")
 DEPLOYMENTS = int(os.environ.get("DEPLOYMENTS", "10"))
+STALLED_DEPLOYMENTS = int(os.environ.get("STALLED_DEPLOYMENTS", "5"))
 FAILED_DEPLOYMENTS = int(os.environ.get("FAILED_DEPLOYMENTS", "2"))
 OUTAGE_SECONDS = int(os.environ.get("OUTAGE_SECONDS", "15"))
 SECTION = (ROOT / "docs/operations/restore.md").read_text().split("## A container without a disk")[1]
@@ -52,9 +55,9 @@ def storage(home):
 def container(home, storage):
     made = []
 
-    def make():
+    def make(*flags):
         file = str(home / "storage.json")
-        made.append(Member(home / str(len(made)), "-auto-restore", file, "-auto-backup", file))
+        made.append(Member(home / str(len(made)), "-auto-restore", file, "-auto-backup", file, *flags))
         return in_environment(made[-1])
 
     yield make
@@ -70,6 +73,7 @@ class Application:
     def __init__(self, nodes):
         self.nodes = nodes
         self.acknowledged = {}  # when, by key
+        self.keys_of = collections.defaultdict(set)  # by node
         self._stopping = threading.Event()
         self._threads = [threading.Thread(target=self._send, args=(target,), daemon=True)
                          for target in ("/db/execute", "/db/execute?queue")]
@@ -85,6 +89,7 @@ class Application:
                 reply = client.send("POST", target, [[INSERT, key]])
                 if reply.status == 200 and "error" not in reply.text:
                     self.acknowledged[key] = time.monotonic()
+                    self.keys_of[node].add(key)
             except (OSError, HTTPException):
                 pass  # the outcome is unknown
             client.close()
@@ -163,6 +168,62 @@ def test_overlapping_deployments_lose_no_acknowledged_write(container):
     application.check(last, kills)
 
 
+@pytest.fixture
+def stalling_link(home, storage):
+    chance = random.Random(new_seed())
+    settings = json.loads((home / "storage.json").read_text())
+    link = StallingLink(int(settings["sub"]["endpoint"].rsplit(":")[-1]),
+                        lambda: chance.uniform(3, 30) if chance.random() < 0.08 else 0)
+    settings["sub"]["endpoint"] = f"http://{link.address}"
+    (home / "stalling.json").write_text(json.dumps(settings))
+    yield link
+    link.close()
+
+
+def test_stalled_uploads_and_crashes_lose_no_write_silently(container, stalling_link, home):
+    seed = new_seed()
+    print("seed", seed)
+    chance = random.Random(seed)
+
+    def deploy(is_earlier):
+        node = container(*(["-cluster-level-max", "7"] if EARLIER else []))
+        if is_earlier:
+            node.program = EARLIER  # it waits minutes for a stalled upload
+        else:
+            node.flags = tuple(each.replace("storage.json", "stalling.json") for each in node.flags)
+        node.launch()
+        eventually(node.is_ready, within=120)
+        return node
+
+    old = deploy(is_earlier=bool(EARLIER))
+    old.client.must(TABLE)
+    statuses = []
+    with Application([old]) as application:
+        for number in range(STALLED_DEPLOYMENTS):
+            application.await_writes()
+            if number % 5 == 3:
+                old.kill()
+                old.launch()  # with its files, while the next container starts
+            new = deploy(is_earlier=bool(EARLIER) and number % 4 == 1)
+            application.nodes = [old, new]
+            if number % 5 == 1:
+                application.await_writes()
+                new.kill()
+                time.sleep(chance.choice([0, 15]) if new.program != EARLIER != old.program else 0)
+                new.launch()
+            application.await_writes()
+            time.sleep(chance.choice([0, 3]))
+            statuses.append((old, old.stop()))
+            application.nodes = [old := new]
+    statuses.append((old, old.stop()))
+    keys = set(deploy(is_earlier=False).client.column("SELECT key FROM written"))
+    print("statuses:", [status for _, status in statuses], "; stalls:", stalling_link.stalls,
+          "; acknowledged:", len(application.acknowledged),
+          "; lost:", len(application.acknowledged.keys() - keys))
+    for node, status in statuses:
+        assert status == 1 or application.keys_of[node] <= keys
+
+
 def test_writes_resume_after_a_new_container_has_died(container):
     seed = new_seed()
     print("seed", seed)
@@ -179,6 +240,9 @@ def test_writes_resume_after_a_new_container_has_died(container):
             new.signal(chance.choice([signal.SIGKILL, signal.SIGKILL, signal.SIGTERM]))
             new.wait()
             time.sleep(2)  # until the old one has seen the owner
+            if new.process.returncode == -signal.SIGKILL and "auto-restored successfully" in new.log():
+                new.start()  # it may have been ready, so the runbook applies
+                assert new.stop() == 0
             application.await_writes()
             pauses.append(round(application.longest_pause(began), 1))
     print("pauses in seconds:", pauses, "; acknowledged:", len(application.acknowledged))
@@ -199,13 +263,16 @@ def start_cluster(container):
     return nodes
 
 
-def test_two_of_three_members_resume_after_their_successors_have_died(container):
+def test_two_of_three_members_resume_after_their_successors_have_stopped(container):
     old = start_cluster(container)
     old[0].client.must(TABLE)
     with Application(old[:2]) as application:
         application.await_writes()
-        for node in [*start_cluster(container), old.pop()]:
-            node.kill()
+        new = start_cluster(container)
+        old.pop().kill()
+        for node in new:
+            node.signal(signal.SIGTERM)
+        assert [node.wait() for node in new] == [0, 0, 0]
         for node in old:
             eventually(node.is_ready, within=60)
         application.await_writes()

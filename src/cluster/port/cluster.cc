@@ -182,7 +182,13 @@ std::string Cluster::claimed_by() {
 void Cluster::end_writes(std::string why) {
   MutexLock lock(mutex_);
   why_no_writes_ = std::move(why);
-  writes_ended_ = true;
+  refuses_writes_ = true;
+}
+
+void Cluster::hold_back_writes(std::string why) {
+  MutexLock lock(mutex_);
+  why_no_writes_yet_ = std::move(why);
+  refuses_writes_ = !why_no_writes_.empty() || !why_no_writes_yet_.empty();
 }
 
 Status Cluster::takes_writes() {
@@ -190,9 +196,12 @@ Status Cluster::takes_writes() {
   if (replica::Store* store = store_; store != nullptr && store->member().is_suspect()) {
     return store->member().has_data();
   }
-  if (!writes_ended_) return {};
+  if (!refuses_writes_) return {};
+  // That reason says more.
+  if (replica::Store* store = store_; store != nullptr) RETURN_IF_ERROR(store->member().has_data());
   MutexLock lock(mutex_);
-  return {Code::kUnavailable, why_no_writes_};
+  const std::string& why = why_no_writes_.empty() ? why_no_writes_yet_ : why_no_writes_;
+  return why.empty() ? Status() : Status(Code::kUnavailable, why);
 }
 
 Status Cluster::check_member(const net::Request& request) {

@@ -109,7 +109,9 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] std::optional<Claims::Claim> take_claim() { return claims_.take(); }
   // From now on, this node takes no writes from clients, and is not ready, for this reason.
   void end_writes(std::string why) EXCLUDES(mutex_);
-  // Ok, or kUnavailable with that reason.
+  // The same until it is called with an empty reason.
+  void hold_back_writes(std::string why) EXCLUDES(mutex_);
+  // Ok, or kUnavailable with one of these reasons.
   [[nodiscard]] Status takes_writes() EXCLUDES(mutex_);
   // Called while this node has no cluster, with the id of one that answered its join request. Only
   // the expected cluster may make this node a member: the first that answers, or one that
@@ -229,7 +231,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::unique_ptr<forwarding::LeaderBatchSink> batch_sink_;
   std::unique_ptr<forwarding::Forwarder> forwarder_;
 
-  std::atomic<bool> writes_ended_{false};
+  std::atomic<bool> refuses_writes_{false};  // whether one of the two reasons is set
 
   Mutex mutex_;
   std::map<raft::RaftId, peer::SnapshotFetch::Contact> contacts_ GUARDED_BY(mutex_);
@@ -237,6 +239,7 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::string claimed_by_ GUARDED_BY(mutex_);
   std::string voter_refusal_ GUARDED_BY(mutex_);
   std::string why_no_writes_ GUARDED_BY(mutex_);
+  std::string why_no_writes_yet_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rqlite::port

@@ -196,15 +196,15 @@ Result<bool> ArchiveService::is_related(backup::Storage& storage, const std::str
   return relatives_of(other, *links).contains(deps_.database.version().cluster);
 }
 
-void ArchiveService::after_backup(backup::Storage& storage, const std::string& name, bool prunes) {
-  {
-    MutexLock lock(archiver_mutex_);
-    archiver_.on_backup(base_of_copy_, apply_time_at_copy_);
-    publish();
-  }
-  if (!prunes) return;
-  const Status pruned = prune({storage, bucket_.name()}, deps_.database.version().cluster, name,
-                              copy_.index, config_.prune_predecessors);
+void ArchiveService::after_backup() {
+  MutexLock lock(archiver_mutex_);
+  archiver_.on_backup(base_of_copy_, apply_time_at_copy_);
+  publish();
+}
+
+void ArchiveService::prune(backup::Storage& storage, const std::string& name) {
+  const Status pruned = archive::prune({storage, bucket_.name()}, deps_.database.version().cluster,
+                                       name, copy_.index, config_.prune_predecessors);
   if (!pruned.ok()) warn("uploader", "cannot delete old archived writes: {}", pruned.text());
 }
 

@@ -67,7 +67,8 @@ class ArchiveService final : public backup::Archive {
   Result<bool> is_related(backup::Storage& storage, const std::string& other) override;
   Result<bool> may_fork(backup::Storage& storage, const std::string& origin,
                         const std::string& other) override;
-  void after_backup(backup::Storage& storage, const std::string& name, bool prunes) override;
+  void after_backup() override;
+  void prune(backup::Storage& storage, const std::string& name) override;
   Status verify(backup::Storage& storage, const std::string& name, const std::string& path,
                 const Restore& restore) override;
   Status compare_checksums(backup::Storage& storage, const std::string& name) override;

@@ -3,312 +3,301 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "common/base/duration.h"
 #include "common/base/log.h"
-#include "common/base/text.h"
 #include "services/archive/branches.h"
+#include "services/archive/takeover.h"
 
 namespace rqlite::archive {
 namespace {
 
-constexpr const char* kOwnerName = "owner";
-// A slow response must not hide a handover. After a slower one, the next read gets twice its time.
-constexpr Nanos kReadTimeout = std::chrono::seconds(2);
-constexpr Nanos kListMarkersEvery = std::chrono::milliseconds(200);
-// Two new clusters may write the owner at once, and a service may then refuse one of them.
-constexpr int kRefusalsMax = 3;
+using enum HandoverFolder::Kind;
 
-// Both names lack the folder.
-std::string heartbeat_of(const std::string& marker) {
-  return "." + marker.substr(0, marker.rfind('_'));
+std::string has_taken_over(const std::string& cluster) {
+  return fmt::format(
+      "the cluster {} has taken over the backups, so this node takes no more writes. Stop it. If "
+      "that cluster has crashed, start it again, or start a node with an empty data directory and "
+      "-auto-restore from the storage of these backups",
+      cluster);
 }
+
+std::string may_still_write(const std::string& cluster, const std::string& marker) {
+  return fmt::format(
+      "the cluster {} may still take writes, so this node takes none. If that cluster is gone for "
+      "good, delete {} from the storage",
+      cluster, marker);
+}
+
+constexpr const char* kLacksWrites =
+    "another cluster has stored writes that this node lacks, so this node takes none";
 
 }  // namespace
 
-Handover::Handover(const Bucket& bucket, Names names, const Clock& clock)
+Handover::Handover(const Bucket& bucket, NodeNames names, Node& node, const Clock& clock)
     : bucket_(bucket),
-      storage_(bucket.storage()),
-      folder_(bucket.root() + bucket.prefix_of("handover") + "nodes/"),
+      folder_(bucket, clock),
       names_(std::move(names)),
-      clock_(clock),
-      read_timeout_(kReadTimeout) {}
+      node_(node),
+      clock_(clock) {}
 
-std::string Handover::marker(std::uint64_t beat) const {
-  return fmt::format("{}_{}_{}", names_.cluster, names_.member, beat);
-}
-
-Status Handover::put_marker() {
-  Status status = keep_heartbeat(true);
-  if (status.ok())
-    status = storage_.put_object(folder_ + marker(beat_), "This node may have new writes.\n");
-  has_marker_ = status.ok();
-  is_exposed_ |= !has_marker_;
-  return status;
-}
-
-Result<std::optional<std::string>> Handover::read(const std::string& name) {
-  std::string text;
-  const auto take = [&](BytesView piece) {
-    text += piece;
-    return Status();
-  };
-  const TimePoint began = clock_.now();
-  const Status got = storage_.get(folder_ + name, take, read_timeout_);
-  const Nanos took = clock_.now() - began;
-  read_timeout_ = std::clamp<Nanos>(2 * took, kReadTimeout, std::chrono::minutes(1));
-  if (got.ok()) return std::optional(text);
-  if (backup::is_temporary(got)) return got;
-  // Only a listing proves that it is missing.
-  const Result<std::vector<std::string>> names = storage_.list_in(folder_, {name});
-  if (!names.ok() || !names->empty()) return names.ok() ? got : names.error();
-  return std::optional<std::string>();
-}
-
-Result<std::optional<Handover::OwnerObject>> Handover::read_owner() {
-  const Result<std::optional<std::string>> object = read(kOwnerName);
-  if (!object.ok()) return object.error();
-  if (!*object) return std::optional<OwnerObject>();
-  const std::string& text = **object;
-  const std::size_t space = std::min(text.find(' '), text.size());
-  return std::optional(
-      OwnerObject{text.substr(0, space), std::string(trimmed(text.substr(space)))});
-}
-
-Status Handover::write_owner() {
-  return storage_.replace_object(folder_ + kOwnerName,
-                                 fmt::format("{} {}\n", names_.cluster, names_.database));
+Status Handover::poll() {
+  if (state_ == State::kClaiming) {
+    RETURN_IF_ERROR(claim());
+  } else if (state_ == State::kServing) {
+    RETURN_IF_ERROR(serve());
+  } else if (state_ == State::kWaiting) {
+    return wait();
+  }
+  return state_ == State::kHandingOver ? hand_over() : Status();
 }
 
 Status Handover::claim() {
-  const Result<std::optional<OwnerObject>> owner = read_owner();
-  if (!owner.ok()) return owner.error();
-  std::string database = *owner ? (*owner)->database : "";
-  if (!*owner) {
-    const auto last = backup::last_backup(storage_, bucket_.name(), true);
-    if (!last.ok()) return last.error();
-    if (*last) database = (*last)->version.database;
-  }
-  // A node that resumes has checked whose writes the storage has.
-  if (!has_handed_over_ && !database.empty() && database != names_.database &&
-      std::ranges::count(names_.replaced, database) == 0) {
-    return invalid(fmt::format(
-        R"(this node is for database "{0}", but the storage is that of "{1}". To rename a database, )"
-        R"(set "replaces": "{1}" in the file of -auto-backup)",
-        names_.database, database));
-  }
-  RETURN_IF_ERROR(put_marker());
-  return write_owner();
-}
-
-Status Handover::keep_heartbeat(bool is_new) {
-  if (clock_.now() < next_heartbeat_) return {};
-  const std::string name = folder_ + heartbeat_of(marker(0));
-  const Status status =
-      is_new ? storage_.replace_object(
-                   name, fmt::format("{}\n", clock_.wall_now().time_since_epoch().count()))
-             : storage_.remove(name);
-  if (status.ok() || (!is_new && !backup::is_temporary(status)))
-    next_heartbeat_ = is_new ? later(clock_.now(), kBeatEvery) : TimePoint::max();
-  return status;
-}
-
-Status Handover::claim_if_backups_are_own() {
-  const Result<std::optional<backup::Stored>> last =
-      backup::last_backup(storage_, bucket_.name(), true);
-  if (!last.ok()) return last.error();
-  return !*last || (*last)->version.cluster == names_.cluster ? write_owner() : Status();
-}
-
-Result<std::vector<std::string>> Handover::awaited_markers() {
-  Result<std::vector<std::string>> names = storage_.list_in(folder_, {});
-  if (!names.ok()) return names;
-  const Result<std::optional<OwnerObject>> owner = read_owner();
-  if (!owner.ok()) return owner.error();
-  const bool is_owner = *owner && (*owner)->cluster == names_.cluster;
-  std::erase_if(*names, [&](const std::string& name) {
-    return !is_owner || name == kOwnerName || name.starts_with('.') ||
-           name.starts_with(names_.cluster + "_");
-  });
-  return names;
-}
-
-Status Handover::take(Sleeper& sleeper, Nanos timeout) {
-  const TimePoint retries_end = later(clock_.now(), timeout);
-  int refusals = 0;
-  const auto retries = [&](const Status& error) {
-    if (error.code() == Code::kInvalid || clock_.now() >= retries_end) return false;
-    return (backup::is_temporary(error) || ++refusals <= kRefusalsMax) &&
-           sleeper.sleep(kListMarkersEvery);
-  };
-  for (Status claimed = claim(); !claimed.ok(); claimed = claim()) {
-    if (!retries(claimed)) return claimed;
-  }
-  const TimePoint deadline = std::max(retries_end, later(clock_.now(), 2 * kDeadAfter));
-  std::vector<std::string> seen;
-  TimePoint dead_at;
-  while (true) {
-    (void)keep_heartbeat(true);  // the listing has the same error
-    const Result<std::vector<std::string>> markers = awaited_markers();
-    if (!markers.ok() && retries(markers.error())) {
-      dead_at = later(clock_.now(), kDeadAfter);  // the old nodes may share the outage
-      continue;
-    }
-    if (!markers.ok() || markers->empty()) return markers.status();
-    if (seen.empty()) log("downloader", "waiting until the cluster before has archived its writes");
-    if (!std::ranges::includes(seen, *markers)) dead_at = later(clock_.now(), kDeadAfter);
-    seen = *markers;
-    if (clock_.now() >= dead_at) {
-      warn("downloader",
-           "the cluster before has not handed over within {}, so it has probably crashed. Its last "
-           "writes may be missing",
-           format_duration(kDeadAfter));
-      for (const std::string& name : seen) {
-        RETURN_IF_ERROR(storage_.remove(folder_ + name));
-        (void)storage_.remove(folder_ + heartbeat_of(name));  // it may have none
-      }
-      // The next listing shows a node that has changed its marker just now.
-      dead_at = later(clock_.now(), kDeadAfter);
-    } else if (clock_.now() >= deadline || !sleeper.sleep(kListMarkersEvery)) {
-      return {Code::kDeadline, "the cluster before is still archiving its writes"};
-    }
-  }
-}
-
-Status Handover::poll(Node& node) {
-  if (has_handed_over_) return watch_owner();
-  if (has_ended_writes_) return hand_over(node);
-  if (!has_marker_) RETURN_IF_ERROR(put_marker());
-  const Result<std::optional<OwnerObject>> owner = read_owner();
-  if (!owner.ok()) return owner.error();
-  if (!*owner) return claim_if_backups_are_own();
-  if ((*owner)->cluster == names_.cluster) {
-    is_exposed_ = false;
-    has_owned_ = true;
+  // Without this first look, the marker of a node that will never serve would hold up the owner.
+  RETURN_IF_ERROR(serve());
+  if (state_ != State::kClaiming) return {};
+  if (marker_.empty()) RETURN_IF_ERROR(renew_marker());
+  const Result<Entries> entries = list();
+  if (!entries.ok()) return entries.error();
+  if (const HandoverFolder::Entry* other = other_marker(*entries)) {
+    begin_handing_over(may_still_write(other->cluster, folder_.path_of(other->name)));
     return {};
   }
-  if (std::ranges::count(names_.replaced, (*owner)->cluster) > 0) return write_owner();
-  const std::string why = fmt::format(
-      "the cluster {} has taken over the backups, so this node takes no more writes. Stop it, or "
-      "start it with an empty data directory and -auto-restore from the storage of these backups",
-      (*owner)->cluster);
-  warn("uploader", "{}", why);
-  node.end_writes(why);
-  has_ended_writes_ = true;
-  has_missed_ = is_exposed_;
-  return hand_over(node);
+  const Result<Standing> found = standing();
+  if (!found.ok()) return found.error();
+  if (*found == Standing::kBehind || *found == Standing::kForked) {
+    begin_handing_over(kLacksWrites);
+    return {};
+  }
+  // A new cluster that stores the owner after this read finds the marker.
+  RETURN_IF_ERROR(serve());
+  if (state_ != State::kClaiming) return {};
+  if (marker_.empty()) return {Code::kUnavailable, "a new cluster has removed this node's marker"};
+  RETURN_IF_ERROR(remove_own(*entries, /*with_notes=*/true));
+  has_missed_ = false;
+  has_served_ = true;
+  state_ = State::kServing;
+  node_.admit_writes();
+  return {};
 }
 
-Status Handover::hand_over(Node& node) {
-  if (const Status archived = node.archive_writes(later(clock_.now(), kBeatEvery));
-      !archived.ok()) {
-    // In this order, so that no listing misses the node.
-    RETURN_IF_ERROR(
-        storage_.put_object(folder_ + marker(beat_ + 1), "This node is handing over.\n"));
-    RETURN_IF_ERROR(remove_marker(beat_));
-    beat_++;
+Status Handover::serve() {
+  const Result<std::string> other = other_owner();
+  if (other.ok() && !other->empty()) begin_handing_over(has_taken_over(*other));
+  return other.status();
+}
+
+Result<std::string> Handover::other_owner() {
+  const Result<std::optional<HandoverFolder::Owner>> owner = folder_.read_owner();
+  if (!owner.ok()) return owner.error();
+  is_named_ = *owner && (*owner)->cluster == names_.cluster;
+  if (is_named_) return std::string();
+  if (*owner && !names_.replaces((*owner)->cluster)) return (*owner)->cluster;
+  if (!*owner) {
+    // A node with the wrong data must not displace the right one.
+    const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), true);
+    if (!last.ok()) return last.error();
+    if (*last && (*last)->version.cluster != names_.cluster) return std::string();
+  }
+  RETURN_IF_ERROR(folder_.write_owner(names_));
+  is_named_ = true;
+  return std::string();
+}
+
+Result<Handover::Entries> Handover::list() {
+  Result<Entries> entries = folder_.list();
+  if (!entries.ok()) return entries;
+  has_missed_ |= std::ranges::any_of(*entries, [this](const HandoverFolder::Entry& each) {
+    return each.kind == kMissed && each.is_of(names_);
+  });
+  // Release 0.7.0 removes the marker, but leaves no note.
+  if (!marker_.empty() &&
+      std::ranges::count(*entries, marker_, &HandoverFolder::Entry::name) == 0) {
+    has_missed_ |= has_served_;
+    marker_.clear();
+  }
+  return entries;
+}
+
+const HandoverFolder::Entry* Handover::other_marker(const Entries& entries) const {
+  const auto found = std::ranges::find_if(entries, [this](const HandoverFolder::Entry& each) {
+    return each.kind == kMarker && each.cluster != names_.cluster && !names_.replaces(each.cluster);
+  });
+  return found == entries.end() ? nullptr : &*found;
+}
+
+Status Handover::remove_own(const Entries& entries, bool with_notes) {
+  for (const HandoverFolder::Entry& each : entries) {
+    if (!each.is_of(names_) || each.name == marker_ || (each.kind == kMissed && !with_notes))
+      continue;
+    RETURN_IF_ERROR(folder_.remove(each.name));
+  }
+  return {};
+}
+
+Status Handover::renew_marker() {
+  Result<std::string> marker = folder_.add_marker(names_);
+  if (!marker.ok()) return marker.error();
+  marker_ = *std::move(marker);
+  return {};
+}
+
+void Handover::begin_handing_over(const std::string& why) {
+  state_ = State::kHandingOver;
+  explain(why);
+}
+
+void Handover::explain(const std::string& why) {
+  if (std::exchange(why_, why) == why) return;
+  warn("uploader", "{}", why);
+  node_.end_writes(why);
+}
+
+Status Handover::hand_over() {
+  const Status archived = node_.archive_writes(later(clock_.now(), Takeover::kBeatEvery));
+  if (!archived.ok()) {
+    const Result<Entries> entries = list();
+    if (!entries.ok()) return entries.error();
+    const bool is_awaited =
+        std::ranges::any_of(*entries, [this](const HandoverFolder::Entry& each) {
+          return each.kind == kMarker && each.is_of(names_);
+        });
+    // A new marker shows that the node is at work. It comes first, so that no listing misses both.
+    if (is_awaited) RETURN_IF_ERROR(renew_marker());
+    RETURN_IF_ERROR(remove_own(*entries));
     return archived;
   }
-  if (!has_owned_) {
-    // After a crash, it may have had writes that no cluster has waited for.
+  if (!has_served_) {
+    // An earlier start may have had writes without a marker, or have met release 0.7.0.
     const Result<bool> is_fork = has_forked();
     if (!is_fork.ok()) return is_fork.error();
     has_missed_ |= *is_fork;
   }
   RETURN_IF_ERROR(leave());
-  has_handed_over_ = true;
+  state_ = State::kWaiting;
   log("uploader", "handed over{}: all writes of this node are archived",
       has_missed_ ? " too late" : "");
   return {};
 }
 
 Status Handover::leave() {
-  if (has_handed_over_) return {};
-  RETURN_IF_ERROR(remove_marker(beat_));
-  if (next_heartbeat_ != TimePoint::max()) next_heartbeat_ = {};
-  (void)keep_heartbeat(false);  // without its marker, it means nothing
-  return {};
+  if (state_ == State::kWaiting) return {};
+  const Result<Entries> entries = list();
+  if (!entries.ok()) return entries.error();
+  marker_.clear();
+  return remove_own(*entries);
 }
 
-Status Handover::remove_marker(std::uint64_t beat) {
-  const std::string name = marker(beat);
-  const Result<std::vector<std::string>> names = storage_.list_in(folder_, {name});
-  if (!names.ok()) return names.error();
-  if (std::ranges::count(*names, name) > 0) return storage_.remove(folder_ + name);
-  const Result<std::optional<OwnerObject>> owner = read_owner();
-  has_missed_ |= !owner.ok() || (*owner && (*owner)->cluster != names_.cluster);
-  return {};
-}
-
-Status Handover::watch_owner() {
-  is_abandoned_ = false;
+Status Handover::wait() {
+  if (resume_ != Resume::kNot) return {};
   // After an error, the time begins again: the owner may share the outage.
-  const TimePoint seen_at = std::exchange(owner_seen_at_, std::nullopt).value_or(clock_.now());
-  const Result<std::optional<OwnerObject>> owner = read_owner();
-  if (!owner.ok() || !*owner) return owner.status();
-  const Result<std::vector<std::string>> markers =
-      storage_.list_in(folder_, {(*owner)->cluster + "_"});
-  if (!markers.ok()) return markers.error();
-  bool is_alive = false;
-  std::string heartbeats;
-  for (const std::string& each : *markers) {
-    const Result<std::optional<std::string>> heartbeat = read(heartbeat_of(each));
+  const std::optional<TimePoint> quiet_since = std::exchange(quiet_since_, std::nullopt);
+  const Result<std::optional<HandoverFolder::Owner>> owner = folder_.read_owner();
+  if (!owner.ok()) return owner.error();
+  const Result<Entries> entries = folder_.list();
+  if (!entries.ok()) return entries.error();
+  // A request that has failed may have stored a marker after all.
+  RETURN_IF_ERROR(remove_own(*entries));
+  const std::string cluster = *owner ? (*owner)->cluster : "";
+  if (const HandoverFolder::Entry* other = other_marker(*entries)) {
+    // The marker of a node that is only handing over is gone in a moment.
+    if (cluster == names_.cluster)
+      explain(may_still_write(other->cluster, folder_.path_of(other->name)));
+    return {};
+  }
+  const Result<bool> is_still = has_still_heartbeats(*entries, cluster);
+  if (!is_still.ok()) return is_still.error();
+  const bool is_new_owner = cluster == names_.cluster && !std::exchange(is_named_, true);
+  if (cluster != names_.cluster) is_named_ = false;
+  const TimePoint since = *is_still ? quiet_since.value_or(clock_.now()) : clock_.now();
+  // Another member of this cluster has already waited that long.
+  if (is_new_owner || clock_.now() - since >= Takeover::kSilentAfter) return decide_resume();
+  quiet_since_ = since;
+  return {};
+}
+
+Result<bool> Handover::has_still_heartbeats(const Entries& entries, const std::string& owner) {
+  std::string heartbeats = owner;
+  for (const HandoverFolder::Entry& each : entries) {
+    if (each.kind != kHeartbeat || each.cluster != owner) continue;
+    const Result<std::optional<std::string>> heartbeat = folder_.read(each.name);
     if (!heartbeat.ok()) return heartbeat.error();
-    is_alive |= !*heartbeat;
     heartbeats += heartbeat->value_or("");
   }
-  is_alive |= std::exchange(owners_heartbeats_, heartbeats) != heartbeats && !markers->empty();
-  owner_seen_at_ = is_alive ? clock_.now() : seen_at;
-  is_abandoned_ =
-      clock_.now() - *owner_seen_at_ >= kDeadAfter || (*owner)->cluster == names_.cluster;
+  return std::exchange(owners_heartbeats_, heartbeats) == heartbeats;
+}
+
+Status Handover::decide_resume() {
+  const Result<Standing> found = standing();
+  if (!found.ok()) return found.error();
+  if (*found == Standing::kCurrent || (*found == Standing::kUnrelated && is_named_)) {
+    // The next start checks it all again, with a marker.
+    if (!is_named_) RETURN_IF_ERROR(folder_.write_owner(names_));
+    resume_ = Resume::kWithData;
+    return {};
+  }
+  Status may = node_.may_restore();
+  if (*found == Standing::kUnrelated) may = invalid("they do not continue this node's data");
+  if (*found == Standing::kForked || has_missed_) may = invalid("they may lack its last writes");
+  if (may.ok()) resume_ = Resume::kByRestore;
+  if (may.code() != Code::kInvalid) return may;
+  explain(fmt::format(
+      "the cluster that has taken over the backups is gone, but has stored writes, which this node "
+      "does not restore: {}. Replace this cluster with one that restores the right data",
+      may.text()));
   return {};
+}
+
+Result<Handover::Standing> Handover::standing() {
+  if (has_missed_) {
+    const Result<bool> is_fork = has_forked();
+    if (!is_fork.ok()) return is_fork.error();
+    if (*is_fork) return Standing::kForked;
+  }
+  const auto stored = backup::last_backup(bucket_.storage(), bucket_.name(), true);
+  if (!stored.ok()) return stored.error();
+  if (!*stored) return Standing::kCurrent;
+  // A cluster's first change causes a backup, before any other object of that cluster.
+  const backup::Version& last = (*stored)->version;
+  if (last.cluster == names_.cluster || names_.replaces(last.cluster)) return Standing::kCurrent;
+  const std::optional<backup::Origin> origin = node_.origin();
+  const std::optional<backup::Version> end = origin ? origin->end : std::nullopt;
+  if (origin && !end && last.cluster == origin->last_backup.cluster) return Standing::kUnrelated;
+  // The origin may have finished a backup during the restore, or have taken the storage back.
+  if (end &&
+      (last == origin->last_backup || (last.cluster == end->cluster && last.index <= end->index))) {
+    const auto segments = bucket_.segments(end->cluster, end->index + 1);
+    const auto changed_at =
+        segments.ok() ? bucket_.last_change_in(*segments, INT64_MAX) : segments.error();
+    if (!changed_at.ok()) return changed_at.error();
+    return *changed_at == 0 ? Standing::kCurrent : Standing::kBehind;
+  }
+  const Result<std::vector<Link>> links = read_links(bucket_);
+  if (!links.ok()) return links.error();
+  const std::set<std::string> relatives = relatives_of(last.cluster, *links);
+  const bool is_related = relatives.contains(names_.cluster) ||
+                          (origin && relatives.contains(origin->last_backup.cluster));
+  return is_related ? Standing::kBehind : Standing::kUnrelated;
 }
 
 Result<bool> Handover::has_forked() {
+  const Result<std::vector<Link>> links = read_links(bucket_);
+  if (!links.ok()) return links.error();
+  const auto own_link = std::ranges::find(*links, names_.cluster, &Link::cluster);
+  const std::int64_t since = own_link == links->end() ? 0 : own_link->unchanged_until;
   const Result<std::vector<Branch>> branches = find_branches(bucket_, kLinksChecked);
   if (!branches.ok()) return branches.error();
-  return std::ranges::count_if(*branches, &Branch::is_open) > 1;
-}
-
-Result<bool> Handover::has_writes_of(const backup::Version& last,
-                                     const std::optional<backup::Origin>& origin) {
-  if (last.cluster == names_.cluster) return true;
-  if (!origin || !origin->end || last != origin->last_backup) return false;
-  // The origin may have taken the storage back meanwhile.
-  const auto segments = bucket_.segments(origin->end->cluster, origin->end->index + 1);
-  const auto changed_at =
-      segments.ok() ? bucket_.last_change_in(*segments, INT64_MAX) : segments.error();
-  return changed_at.ok() ? Result<bool>(*changed_at == 0) : changed_at.error();
-}
-
-Result<Handover::Resume> Handover::resume(Sleeper& sleeper,
-                                          const std::optional<backup::Origin>& origin) {
-  // Twice, because a cluster that only seemed to be gone archives its writes during take().
-  for (const bool is_owner : {false, true}) {
-    const auto last = backup::last_backup(storage_, bucket_.name(), true);
-    if (!last.ok()) return last.error();
-    const backup::Version version = *last ? (*last)->version : backup::Version{0, names_.cluster};
-    const Result<bool> has_all = has_writes_of(version, origin);
-    if (!has_all.ok()) return has_all.error();
-    const Result<bool> is_fork = has_forked();
-    if (!is_fork.ok()) return is_fork.error();
-    if (*is_fork || !*has_all) {
-      if (is_owner) RETURN_IF_ERROR(remove_marker(beat_));
-      if (*is_fork) return Resume::kNot;
-      const Result<std::vector<Link>> links = read_links(bucket_);
-      if (!links.ok()) return links.error();
-      const std::set<std::string> relatives = relatives_of(version.cluster, *links);
-      const bool is_related = relatives.contains(names_.cluster) ||
-                              (origin && relatives.contains(origin->last_backup.cluster));
-      return is_related ? Resume::kByRestore : Resume::kNot;
+  bool is_open = false;
+  bool has_rival = false;
+  for (const Branch& each : *branches) {
+    if (each.base.cluster == names_.cluster) {
+      is_open = each.is_open();
+    } else {
+      has_rival |= each.changed_at > since;
     }
-    if (is_owner) break;
-    beat_ = 0;  // the next start takes this marker over
-    next_heartbeat_ = {};
-    RETURN_IF_ERROR(take(sleeper, Nanos::zero()));
   }
-  return Resume::kWithData;
+  return is_open && has_rival;
 }
 
 }  // namespace rqlite::archive

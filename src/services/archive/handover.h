@@ -7,137 +7,132 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/base/pause.h"
 #include "common/base/result.h"
 #include "services/archive/bucket.h"
+#include "services/archive/handover_folder.h"
 #include "services/backup/succession.h"
 
 namespace rqlite::archive {
 
-// Passes a storage from one cluster to the next, so that a deployment whose containers overlap
-// loses no write. The last cluster to start owns the storage. In
-// "history/handover-<series>-nodes/":
+// Decides when a node with data may take writes, so that a deployment whose containers overlap
+// loses none. handover_folder.h has the objects, and takeover.h the start of a new cluster.
 //
-//   owner                      "<cluster> <database>"
-//   <cluster>_<member>_<beat>  the marker of a node that may have writes which are not archived
-//   .<cluster>_<member>        changes while a new node is alive; earlier releases ignore it
+//   start ──> Claiming ────> Serving        only this state takes writes
+//                │ refused      │ another owner
+//                v              v
+//              HandingOver <────┘           archives the last writes, and removes the marker
+//                │
+//                v
+//              Waiting ────> the node starts again, with its data or with a restore
 //
-// A node stores its marker, and then reads the owner. A new cluster stores the owner, and then
-// lists the markers. So either the node sees the new owner, or the new cluster sees the node, and
-// waits until it has archived its writes and deleted its marker. No step is conditional, but reads
-// and listings must show all finished writes. Both services promise that:
-//   https://docs.aws.amazon.com/AmazonS3/latest/userguide/Welcome.html#ConsistencyModel
-//   https://cloud.google.com/storage/docs/consistency
+// Markers keep two clusters apart. A node stores its marker, and then lists the others. It serves
+// only if no other cluster has one, and none has stored writes that it lacks. It removes the marker
+// when its writes are archived. The owner only says who should make way, so it does no harm if two
+// nodes write it at once, or if a write of it takes effect late.
 //
-// A node that cannot reach the storage keeps taking writes. If a new cluster gives up on it, the
-// archive forks (branches.h).
+// Silence never proves that a cluster has stopped writing, so a waiting node waits for a marker
+// without a timeout. If the marker's node has crashed, an operator must act.
 //
-// A node that has handed over watches the owner. That cluster is gone if the heartbeats of all its
-// markers stand still. A node without a heartbeat has run for long, or runs an earlier release.
+// A serving node that cannot reach the storage keeps taking writes. If a new cluster then gives up
+// on it, the node has missed the handover, and the archive may fork (branches.h).
 //
 // Has no thread; not thread-safe. Calls block.
 class Handover {
  public:
   // The time between two calls of poll().
   static constexpr Nanos kPollEvery = std::chrono::seconds(1);
-  // A node counts as dead if its marker has not changed for so long.
-  static constexpr Nanos kDeadAfter = std::chrono::seconds(10);
-  // A node that is handing over changes its marker this often, and a new one its heartbeat.
-  static constexpr Nanos kBeatEvery = std::chrono::seconds(3);
 
   class Node {
    public:
     virtual ~Node() = default;
-    // Refuses all new writes, for good.
+    // The node has refused writes since its start. Called at most once.
+    virtual void admit_writes() = 0;
+    // Refuses all new writes, for good. A later call only changes the reason.
     virtual void end_writes(const std::string& why) = 0;
     // Ok once a restore has all writes that this node has accepted.
     virtual Status archive_writes(TimePoint deadline) = 0;
+    // What its cluster has restored, if anything.
+    virtual std::optional<backup::Origin> origin() = 0;
+    // Ok if it may give up its data, and restore that of the storage. kInvalid: it may not.
+    virtual Status may_restore() = 0;
   };
 
-  struct Names {
-    std::string cluster;
-    std::string member;
-    std::string database;  // -database
-    // By the operator's will: clusters whose storage this one takes without a restore, and a
-    // former name of the database.
-    std::vector<std::string> replaced = {};
-  };
-  // The bucket's storage and `clock` must outlive *this.
-  Handover(const Bucket& bucket, Names names, const Clock& clock);
-
-  // For a new cluster, before it restores. Becomes the owner, and waits for the nodes of other
-  // clusters. Also ok if a later cluster takes over meanwhile, which poll() then finds. kInvalid:
-  // the storage is another database's.
-  Status take(Sleeper& sleeper, Nanos timeout);
-
-  // Reads the owner. If that is another cluster, hands over. After an error, the next call goes on.
-  Status poll(Node& node);
-
-  // Call this about as often as poll(), also during the restore. `is_new`: the cluster before may
-  // still be watching.
-  Status keep_heartbeat(bool is_new);
-
-  // For a node that stops with all its writes archived: the next cluster need not wait.
-  Status leave();
-
-  [[nodiscard]] bool is_owner() const { return has_owned_ && !has_ended_writes_; }
-  // Whether the next cluster has not waited for this node, and so may lack its last writes.
-  [[nodiscard]] bool has_missed() const { return has_missed_; }
-  // Whether this node has handed over, and the owner has been gone for kDeadAfter, or is its own
-  // cluster again.
-  [[nodiscard]] bool is_abandoned() const { return is_abandoned_; }
-
+  enum class State : std::uint8_t { kClaiming, kServing, kHandingOver, kWaiting };
+  // How a waiting node can take writes again, after a new start.
   enum class Resume : std::uint8_t {
-    kNot,        // the archive has forked, or the last backup is of an unrelated cluster
+    kNot,
     kWithData,   // no other cluster has stored later writes, and this one is the owner again
     kByRestore,  // a later cluster has all writes of this one, and more
   };
-  // How an abandoned node can take writes again, after a new start. `origin`: what its cluster has
-  // restored, if anything.
-  Result<Resume> resume(Sleeper& sleeper, const std::optional<backup::Origin>& origin);
+
+  // The bucket's storage, `node` and `clock` must outlive *this.
+  Handover(const Bucket& bucket, NodeNames names, Node& node, const Clock& clock);
+
+  // Does the work of the present state. After an error, the next call goes on.
+  Status poll();
+  // For a node that stops with all its writes archived. Once it is ok, has_missed() is final, and
+  // the next cluster need not wait.
+  Status leave();
+
+  [[nodiscard]] State state() const { return state_; }
+  // A node also serves if the storage has no owner, and the backups of another cluster.
+  [[nodiscard]] bool is_owner() const { return state_ == State::kServing && is_named_; }
+  // Whether the next cluster has not waited for this node, and so may lack its last writes.
+  [[nodiscard]] bool has_missed() const { return has_missed_; }
+  [[nodiscard]] Resume resume() const { return resume_; }
 
  private:
-  struct OwnerObject {
-    std::string cluster;
-    std::string database;
+  using Entries = std::vector<HandoverFolder::Entry>;
+  // How this node's data relates to that of the storage.
+  enum class Standing : std::uint8_t {
+    kCurrent,    // it has all that the storage has
+    kBehind,     // a cluster that restores connect with this one has stored more
+    kUnrelated,  // it was not restored from there, or the operator wanted less than there was
+    kForked,     // both have writes that the other lacks
   };
-  Result<std::optional<std::string>> read(const std::string& name);
-  Result<std::optional<OwnerObject>> read_owner();
-  Status write_owner();
+
   Status claim();
-  // For a storage without an owner. A node with the wrong data must not displace the right one.
-  Status claim_if_backups_are_own();
-  // The markers of other clusters; none if this one is no longer the owner.
-  Result<std::vector<std::string>> awaited_markers();
-  Status put_marker();
-  Status hand_over(Node& node);
-  // Notes a missed handover if a new cluster has deleted the marker.
-  Status remove_marker(std::uint64_t beat);
-  Status watch_owner();
+  Status serve();
+  Status hand_over();
+  Status wait();
+
+  // Reads the owner, and takes its place if the operator wants that or the backups are this
+  // cluster's. Returns the owner if that is another cluster, and else an empty text.
+  Result<std::string> other_owner();
+  // Lists the folder, and notes whether this node has missed a handover.
+  Result<Entries> list();
+  // A marker of another cluster; null if there is none.
+  [[nodiscard]] const HandoverFolder::Entry* other_marker(const Entries& entries) const;
+  // Removes this node's objects, except for `marker_`, and for notes unless `with_notes`.
+  Status remove_own(const Entries& entries, bool with_notes = false);
+  // Stores a new marker in place of the last one.
+  Status renew_marker();
+  // Whether the owner and its heartbeats are the same as at the last call.
+  Result<bool> has_still_heartbeats(const Entries& entries, const std::string& owner);
+  Status decide_resume();
+  Result<Standing> standing();
+  // Whether this cluster has writes that no other continues, and so has one that wrote after this
+  // cluster's restore. An earlier fork does not count.
   Result<bool> has_forked();
-  // Whether this cluster has all writes of the one that has stored the backup `last`.
-  Result<bool> has_writes_of(const backup::Version& last,
-                             const std::optional<backup::Origin>& origin);
-  [[nodiscard]] std::string marker(std::uint64_t beat) const;
+  void begin_handing_over(const std::string& why);
+  // Logs a reason that is new, and gives it to clients.
+  void explain(const std::string& why);
 
   const Bucket bucket_;
-  backup::Storage& storage_;
-  const std::string folder_;
-  const Names names_;
+  HandoverFolder folder_;
+  const NodeNames names_;
+  Node& node_;
   const Clock& clock_;
 
-  bool has_ended_writes_ = false;
-  bool has_marker_ = false;
-  std::uint64_t beat_ = 0;
-  bool has_handed_over_ = false;
-  bool is_exposed_ = false;  // it has taken writes without a marker since it last was the owner
-  bool has_owned_ = false;   // since the start of this process
+  State state_ = State::kClaiming;
+  std::string marker_;  // known to be stored; empty: none
+  std::string why_;
+  bool is_named_ = false;  // as the owner, when that was last read
+  bool has_served_ = false;
   bool has_missed_ = false;
-  Nanos read_timeout_;
-  TimePoint next_heartbeat_;
+  Resume resume_ = Resume::kNot;
   std::string owners_heartbeats_;
-  std::optional<TimePoint> owner_seen_at_;
-  bool is_abandoned_ = false;
+  std::optional<TimePoint> quiet_since_;
 };
 
 }  // namespace rqlite::archive

@@ -32,8 +32,10 @@ class Archive {
                                 const std::string& other) = 0;
   // Whether restores connect this cluster with the cluster `other`.
   virtual Result<bool> is_related(Storage& storage, const std::string& other) = 0;
-  // The backup `name` is stored. `prunes`: `keep` has deleted old ones.
-  virtual void after_backup(Storage& storage, const std::string& name, bool prunes) = 0;
+  // That backup is stored, so the writes after it can follow.
+  virtual void after_backup() = 0;
+  // `keep` has deleted backups before the newest one, `name`.
+  virtual void prune(Storage& storage, const std::string& name) = 0;
 
   // Writes the named backup to the file that is being verified, and checks it.
   using Restore = std::function<Status(const std::string& name)>;

@@ -83,10 +83,13 @@ void BackupService::run() {
   log("uploader", "upload service shutting down");
 }
 
-void BackupService::serve_archive(TimePoint deadline) {
+void BackupService::serve_archive() {
   // Not wake(), which could shorten the uploader's wait for a new time stamp.
   pause_.change([this] { is_awaited_ = true; });
-  (void)pause_.wait([this] { return !is_awaited_; }, deadline);  // the archive knows the outcome
+}
+
+bool BackupService::await_served(TimePoint deadline) {
+  return pause_.wait([this] { return !is_awaited_; }, deadline) || pause_.is_stopped();
 }
 
 void BackupService::stop() {

@@ -43,8 +43,10 @@ class BackupService {
   BackupService(const BackupService&) = delete;
   BackupService& operator=(const BackupService&) = delete;
 
-  // Has the backup made now that the archive wants, and waits for that attempt until `deadline`.
-  void serve_archive(TimePoint deadline);
+  // Has the backup made now that the archive wants.
+  void serve_archive();
+  // Waits until that attempt has ended, with its pruning. Returns false at `deadline`.
+  bool await_served(TimePoint deadline);
   // Does not wait for the thread, which may be in a call of the archive.
   void interrupt() { storage_.cancel(); }
   void stop();

@@ -13,7 +13,7 @@ namespace rqlite::backup {
 
 StoragePool::StoragePool(const Place& place, std::size_t size, const Dependencies& dependencies)
     : pause_(dependencies.clock) {
-  const auto& [files, clock, environment, owner] = dependencies;
+  const auto& [files, clock, environment, owner, connect] = dependencies;
   while (storages_.size() < size) {
     if (const auto* directory = std::get_if<DirectoryConfig>(&place)) {
       storages_.push_back(std::make_unique<DirectoryStorage>(
@@ -21,7 +21,9 @@ StoragePool::StoragePool(const Place& place, std::size_t size, const Dependencie
       continue;
     }
     const Network network =
-        with_retries(connections_.emplace_back(ca_file_of(place)).network(), clock, pause_);
+        with_retries(connect ? Network{connect(pause_), connect(pause_)}
+                             : connections_.emplace_back(ca_file_of(place)).network(),
+                     clock, pause_);
     if (const auto* s3 = std::get_if<S3Config>(&place)) {
       AwsCredentials credentials({s3->access_key_id, s3->secret_access_key, "", std::nullopt},
                                  {files, clock, environment, network});

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -24,6 +25,8 @@ class StoragePool {
     const Clock& clock;
     Environment environment;
     std::string owner = {};  // as in DirectoryStorage
+    // Makes a connection whose requests end when the pause is stopped. Null: a real one.
+    std::function<Send(Pause&)> connect = nullptr;
   };
   // Precondition: `size` is positive.
   StoragePool(const Place& place, std::size_t size, const Dependencies& dependencies);

@@ -320,11 +320,13 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
   });
   log("uploader", "completed auto upload of {} to {} in {}", format_bytes(*size), place_,
       format_duration(took));
+  // First, because a node that stops has little time for its last writes.
+  if (deps_.archive != nullptr) deps_.archive->after_backup();
   if (const Status deleted = delete_outdated(name, claim); !deleted.ok()) {
     log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
         deleted.text());
   }
-  if (deps_.archive != nullptr) deps_.archive->after_backup(deps_.storage, name, prunes());
+  if (deps_.archive != nullptr && prunes()) deps_.archive->prune(deps_.storage, name);
   return {};
 }
 

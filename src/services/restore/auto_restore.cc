@@ -58,7 +58,7 @@ Status AutoRestore::prepare() {
 bool AutoRestore::has_archive_of_other_sqlite() const {
   if (!config_) return false;
   FileSystem& files = context_.files;
-  backup::StoragePool storages(config_->place, 1, {files, clock_, context_.environment});
+  backup::StoragePool storages(config_->place, 1, context_.storage());
   const std::stop_callback on_stop(context_.stop, [&storages] { storages.cancel(); });
   history::Progress progress;
   const archive::Reader reader{
@@ -69,11 +69,6 @@ bool AutoRestore::has_archive_of_other_sqlite() const {
   if (!plan.ok() || !plan->base) return false;
   const Result<archive::BaseContent> base = read_base_content(reader, *plan);
   return base.ok() && base->start.engine.sqlite != sqlite::library_source();
-}
-
-bool AutoRestore::restores_all_of(const HandoverService& handover) {
-  if (!is_wanted() || (!config_ && !read_config().ok())) return false;
-  return handover.is_for(config_->place) && config_->takes_all() && !config_->continue_on_failure;
 }
 
 void AutoRestore::begin_download(const std::string& cluster) {

@@ -52,9 +52,6 @@ class AutoRestore {
   Status download(const std::string& cluster);
   [[nodiscard]] bool has_backup() const { return has_backup_; }
 
-  // Whether a start without data would restore all writes in the storage of `handover`, or fail.
-  [[nodiscard]] bool restores_all_of(const HandoverService& handover);
-
   // Blocks until the cluster has its data, this node is no member, or a stop is wanted. For all
   // members, with or without the flag.
   void run(const OpenNode& node);

@@ -12,6 +12,10 @@
 namespace rqlite::restore {
 namespace {
 
+constexpr Nanos kPollBackupEvery = std::chrono::milliseconds(20);
+// How long a stop waits for `keep`, once its writes are archived.
+constexpr Nanos kPruningTimeout = std::chrono::seconds(2);
+
 // The last entry that another node may have acknowledged as the leader. A follower learns of a
 // commit later than the client does.
 raft::Index last_acknowledged_by_others(replica::Store& store) {
@@ -60,9 +64,10 @@ Status AutomaticBackups::prepare() {
 
 std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId member) const {
   if (!config_ || !config_->handover) return nullptr;
-  using Names = archive::Handover::Names;
   return std::make_unique<HandoverService>(
-      *config_, Names{"", peer::to_text(member), context_.database, {config_->replaces}}, context_);
+      *config_,
+      archive::NodeNames{"", peer::to_text(member), context_.database, {config_->replaces}},
+      context_);
 }
 
 void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
@@ -70,7 +75,7 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
   if (!config_) return;
   if (config_->history > Nanos::zero()) start_archive(store, recorder);
   const backup::BackupService::Dependencies dependencies{
-      {context_.files, clock_, context_.environment, peer::to_text(store.member().raft_id())},
+      context_.storage(peer::to_text(store.member().raft_id())),
       backup::read_versions(context_.files, store.paths().backup_origins()),
       [&store] { return store.directory().scratch_path(); },
       store.paths().backup_forks(),
@@ -93,13 +98,12 @@ void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& r
   archive_pause_ = std::make_shared<Pause>(clock_);
   archived_ = std::make_unique<StoreCopy>(store, archive_pause_);
   archive_ = std::make_unique<archive::ArchiveService>(
-      *config_,
-      archive::ArchiveService::Dependencies{
-          *archived_,
-          recorder,
-          [&recorder] { return recorder.report().apply_time; },
-          {store.database().connection_settings(), recorder.engine()},
-          {context_.files, clock_, context_.environment, peer::to_text(store.member().raft_id())}});
+      *config_, archive::ArchiveService::Dependencies{
+                    *archived_,
+                    recorder,
+                    [&recorder] { return recorder.report().apply_time; },
+                    {store.database().connection_settings(), recorder.engine()},
+                    context_.storage(peer::to_text(store.member().raft_id()))});
 }
 
 FinalUpload* AutomaticBackups::begin_stop() {
@@ -132,10 +136,18 @@ Status AutomaticBackups::archive_writes(TimePoint deadline) {
   for (int attempt = 0; attempt < 2; attempt++) {
     if (status.ok() || !archive_->wants_backup() || !archived_->leads() || clock_.now() >= deadline)
       break;
-    running->serve_archive(deadline);
+    running->serve_archive();
+    // The writes need not wait for the pruning that follows the backup.
+    while (archive_->wants_backup() && clock_.now() < deadline &&
+           !running->await_served(std::min(deadline, later(clock_.now(), kPollBackupEvery)))) {
+    }
     status = archive_->flush(deadline);
   }
   return status;
+}
+
+void AutomaticBackups::finish_pruning() {
+  if (const auto running = service()) running->await_served(later(clock_.now(), kPruningTimeout));
 }
 
 void AutomaticBackups::interrupt_backups() {

@@ -43,6 +43,9 @@ class AutomaticBackups final : private FinalUpload {
   // Call this when a stop begins. Returns the archive that the stop must complete. Without one, it
   // returns null and interrupts the backups.
   FinalUpload* begin_stop();
+  // Waits briefly for the pruning after a backup of the stop. Containers that live only for a
+  // moment would never prune otherwise.
+  void finish_pruning();
   void stop();
 
   struct Report {

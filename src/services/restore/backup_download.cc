@@ -12,7 +12,7 @@
 #include "services/backup/backup_service.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
-#include "storage/command/release.h"
+#include "services/restore/restore_checks.h"
 #include "storage/sqlite/files/file_check.h"
 
 namespace rqlite::restore {
@@ -33,8 +33,7 @@ BackupDownload::BackupDownload(const Context& context, backup::RestoreConfig con
       path_(std::move(path)),
       counters_(counters),
       storages_(config_.place, archive::kParallelDownloads,
-                {context_.files, context_.clock, context_.environment,
-                 std::to_string(random_from_system())}),
+                context_.storage(std::to_string(random_from_system()))),
       thread_("restore",
               [this, take_over = std::move(take_over)] { outcome_.taker()(run(take_over)); }) {}
 
@@ -73,7 +72,7 @@ Status BackupDownload::run(const TakeOver& take_over) {
       has_found_data_ = true;
     if (!made.ok()) return made.error();
     plan = std::move(*made);
-    RETURN_IF_ERROR(check_level(reader, plan));
+    RETURN_IF_ERROR(check_level(context_, reader, plan));
     return plan.backup;
   };
   const Result<backup::Downloaded> done =
@@ -117,25 +116,9 @@ Status BackupDownload::run(const TakeOver& take_over) {
 Status BackupDownload::check_keys_and_engine(const archive::Reader& reader) {
   const Result<archive::Plan> plan =
       plan_restore(reader.bucket(), config_, archive::Goal::of(config_), "");
-  if (!plan.ok() || !plan->base) return {};
-  if (Status level = check_level(reader, *plan); level.code() == Code::kInvalid) return level;
-  const Result<archive::BaseContent> base = read_base_content(reader, *plan);
-  if (!base.ok()) return base.error().code() == Code::kInvalid ? base.error() : Status();
-  if (config_.inexact) return {};
-  // Even without archived writes, because the cluster before may still add some.
-  const Result<history::Engine> engine =
-      history::Engine::of(context_.release, context_.connection, context_.files);
-  if (!engine.ok()) return engine.error();
-  const history::Replayer::Options options{context_.connection, *engine};
-  return options.without_added_extensions(base->start.engine).engine.can_replay(base->start.engine);
-}
-
-// The earlier release could not restore what this cluster has begun with.
-Status BackupDownload::check_level(const archive::Reader& reader, const archive::Plan& plan) const {
-  if (context_.level_held == 0 || !plan.base) return {};
-  const Result<archive::BaseContent> base = read_base_content(reader, plan);
-  if (!base.ok() || base->start.level <= context_.level_held) return base.status();
-  return invalid(command::needs_later_release("the archive", base->start.level, ""));
+  if (!plan.ok()) return {};
+  const Status status = check_settings(context_, config_, reader, *plan);
+  return status.code() == Code::kInvalid ? status : Status();
 }
 
 Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan& plan,

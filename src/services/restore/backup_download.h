@@ -60,7 +60,6 @@ class BackupDownload {
  private:
   Status run(const TakeOver& take_over);
   Status check_keys_and_engine(const archive::Reader& reader);
-  Status check_level(const archive::Reader& reader, const archive::Plan& plan) const;
   Status replay(const archive::Reader& reader, const archive::Plan& plan, const std::string& path);
 
   const Context& context_;

@@ -4,10 +4,12 @@
 #include <functional>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/json/config.h"
+#include "services/backup/storage_pool.h"
 #include "storage/sqlite/connection.h"
 
 namespace rqlite::history {
@@ -37,6 +39,12 @@ struct Context {
   bool has_history = true;
   bool is_voter = true;
   std::uint64_t level_held = 0;  // -cluster-level-max
+  decltype(backup::StoragePool::Dependencies::connect) connect = nullptr;
+
+  // `owner`: as in backup::DirectoryStorage.
+  [[nodiscard]] backup::StoragePool::Dependencies storage(std::string owner = {}) const {
+    return {files, clock, environment, std::move(owner), connect};
+  }
 };
 
 // The node once its store is open. Its parts must outlive Service::stop(). Any thread may call the
@@ -46,7 +54,10 @@ struct OpenNode {
   history::Recorder& recorder;
   // Tells the other members whether this one has the backup that the cluster awaits.
   std::function<void(bool)> announce_backup;
-  // Refuses all new writes of clients, for good.
+  // Refuses the writes of clients, until it is called with an empty reason. The first call comes
+  // before any client can write.
+  std::function<void(const std::string& why)> hold_back_writes;
+  // Refuses all new writes of clients, for good. A later call changes the reason.
   std::function<void(const std::string& why)> refuse_writes;
   // Whether the node has accepted a queued write that it has not applied.
   std::function<bool()> has_queued_writes;

@@ -1,11 +1,13 @@
 #include "services/restore/handover_service.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "common/base/log.h"
 #include "common/base/result.h"
 #include "services/backup/succession.h"
+#include "services/restore/restore_checks.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::restore {
@@ -13,55 +15,72 @@ namespace {
 
 using archive::Handover;
 
-// How long a start or a stop waits for a storage that may be out of order.
-constexpr Nanos kHandoverCallTimeout = std::chrono::seconds(2);
-// From the time when the node has its data. By then a deployment has stopped the cluster before.
-constexpr Nanos kHeartbeatsFor = std::chrono::minutes(10);
+// How long a start waits for a storage that may be out of order, and a stop at least.
+constexpr Nanos kHandoverCallTimeout = std::chrono::seconds(5);
 constexpr Nanos kLookAtNodeEvery = std::chrono::milliseconds(20);
+constexpr Nanos kLeaveAgainAfter = std::chrono::milliseconds(200);
 
-Handover::Names with_cluster(Handover::Names names, std::string cluster) {
-  names.cluster = std::move(cluster);
-  return names;
-}
+constexpr const char* kNotClaimedYet =
+    "this node takes no writes until the storage of its backups has shown that no other cluster "
+    "does";
 
 }  // namespace
 
-HandoverService::HandoverService(const backup::BackupConfig& config, Handover::Names names,
+HandoverService::HandoverService(const backup::BackupConfig& config, archive::NodeNames names,
                                  const Context& context)
-    : place_(text_of(config.place)),
-      name_(name_of(config.place)),
+    : place_(config.place),
+      leave_timeout_(std::max(config.stop_timeout, kHandoverCallTimeout)),
       names_(std::move(names)),
       context_(context),
       clock_(context.clock),
       pause_(std::make_shared<Pause>(clock_)),
-      storage_(config.place, 1, {context_.files, clock_, context_.environment, names_.member}),
+      storage_(place_, 1, context_.storage(names_.member)),
       thread_("handover", [this] { run(); }) {}
+
+archive::NodeNames HandoverService::names_in(std::string cluster) const {
+  archive::NodeNames names = names_;
+  names.cluster = std::move(cluster);
+  return names;
+}
 
 Status HandoverService::take(const std::string& cluster, backup::StoragePool& storages,
                              Nanos timeout) {
   bool has_taken = false;
   pause_->change([&] { has_taken = !taken_for_.empty(); });
   if (has_taken) return {};
-  Handover handover({storages.front(), name_}, with_cluster(names_, cluster), clock_);
-  const Status status = handover.take(storages.sleeper(), timeout);
-  if (!status.ok()) return status.with_context("failed to take over " + place_);
+  archive::Takeover takeover({storages.front(), name_of(place_)}, names_in(cluster), clock_);
+  const Status status = takeover.take(storages.sleeper(), timeout);
+  if (!status.ok()) return status.with_context("failed to take over " + text_of(place_));
   pause_->change([&] { taken_for_ = cluster; });
   return {};
 }
 
 void HandoverService::start(Parts parts) {
+  parts.node.hold_back_writes(kNotClaimedYet);
+  parts.node.store.database().refuse_writes(true);
   pause_->change([&] { parts_.emplace(std::move(parts)); });
-  (void)pause_->wait([this] { return has_polled_; }, later(clock_.now(), kHandoverCallTimeout));
 }
 
-void HandoverService::stop(bool is_archived) {
-  pause_->change([&] { leaves_ = leaves_.value_or(is_archived); });
+void HandoverService::await_claim() {
+  (void)pause_->wait([this] { return is_decided_; }, later(clock_.now(), kHandoverCallTimeout));
+}
+
+Status HandoverService::stop(bool is_archived) {
+  bool has_parts = false;
+  pause_->change([&] {
+    leaves_ = leaves_.value_or(is_archived);
+    has_parts = parts_.has_value();
+  });
   if (is_archived) {
-    (void)pause_->wait([this] { return has_ended_; }, later(clock_.now(), kHandoverCallTimeout));
+    (void)pause_->wait([this] { return has_ended_; },
+                       later(clock_.now(), has_parts ? leave_timeout_ : kHandoverCallTimeout));
   }
   pause_->stop();
   storage_.cancel();
   thread_.join();
+  // A node that has handed over has already looked.
+  const bool must_look = handover_ && handover_->state() != Handover::State::kWaiting;
+  return is_archived && must_look ? left_ : Status();
 }
 
 void HandoverService::run() {
@@ -75,66 +94,70 @@ void HandoverService::run() {
     leaves = leaves_;
     return leaves.has_value();
   };
-  TimePoint restored_at = clock_.now();
   for (TimePoint next = clock_.now(); !pause_->wait(is_stopping, next) && !pause_->is_stopped();) {
     const TimePoint began = clock_.now();
-    find_cluster(taken_for, has_parts);
-    const Status status = handover_ && has_parts ? poll() : Status();
+    if (!takeover_ && !taken_for.empty()) takeover_.emplace(bucket(), names_in(taken_for), clock_);
+    if (has_parts) find_cluster();
+    if (takeover_ && (!handover_ || handover_->state() == Handover::State::kClaiming)) {
+      // At worst, the cluster before takes the storage back, and this node does not serve.
+      (void)takeover_->keep_heartbeat();
+    }
+    const Status status = handover_ ? poll() : Status();
     if (!status.ok() && !is_failing && !pause_->is_stopped()) {
-      warn("uploader", "cannot take part in a handover through {} yet: {}", place_, status.text());
+      warn("uploader", "cannot take part in a handover through {} yet: {}", text_of(place_),
+           status.text());
     }
     is_failing = !status.ok();
-    if (has_parts) pause_->change([this] { has_polled_ = true; });
-    if (!has_parts || parts_->node.store.view().awaits_backup()) restored_at = began;
-    if (handover_) {
-      // At worst, the cluster before takes over again, as any new one may.
-      (void)handover_->keep_heartbeat(owner_ != backup::Owner::kAnother &&
-                                      began < restored_at + kHeartbeatsFor);
-    }
-    next = later(began, handover_ && has_parts ? Handover::kPollEvery : kLookAtNodeEvery);
+    next = later(began, handover_ ? Handover::kPollEvery : kLookAtNodeEvery);
   }
-  find_cluster(taken_for, /*has_parts=*/false);
-  // After a failure, the next cluster only waits longer.
-  if (handover_ && leaves.value_or(false)) (void)handover_->leave();
+  if (leaves.value_or(false)) {
+    if (has_parts) find_cluster();
+    // The objects of a start that has failed.
+    if (!handover_ && !taken_for.empty())
+      handover_.emplace(bucket(), names_in(taken_for), self(), clock_);
+    if (handover_) leave();
+  }
   pause_->change([this] { has_ended_ = true; });
 }
 
-Status HandoverService::poll() {
-  if (resume_.load() == Resume::kWithData) return {};
-  const Status status = handover_->poll(*this);
-  if (handover_->is_owner()) owner_ = backup::Owner::kThis;
-  if (!status.ok() || !handover_->is_abandoned()) {
-    resume_ = std::nullopt;
-    return status;
-  }
-  if (resume_.load()) return {};
-  const auto origin = backup::Origin::parse(parts_->node.store.view().restored().origin);
-  const Result<Resume> resume = handover_->resume(storage_.sleeper(), origin);
-  if (resume.ok()) resume_ = *resume;
-  return resume.status();
+void HandoverService::leave() {
+  Status status = handover_->leave();
+  while (backup::is_temporary(status) && pause_->sleep(kLeaveAgainAfter))
+    status = handover_->leave();
+  if (status.ok() || !pause_->is_stopped()) pause_->change([&] { left_ = status; });
 }
 
-void HandoverService::find_cluster(const std::string& taken_for, bool has_parts) {
-  if (handover_) return;
-  Handover::Names names = with_cluster(names_, taken_for);
-  if (taken_for.empty()) {
-    if (!has_parts || parts_->node.store.view().awaits_backup()) return;
-    replica::Store& store = parts_->node.store;
-    names.cluster = store.member().cluster_id();
-    if (names.cluster.empty()) return;
-    for (const backup::Version& origin :
-         backup::read_versions(context_.files, store.paths().backup_origins())) {
-      // It was recovered with a peers file.
-      if (origin.index == 0) names.replaced.push_back(origin.cluster);
-    }
+Status HandoverService::poll() {
+  Status status = handover_->poll();
+  if (handover_->is_owner()) owner_ = backup::Owner::kThis;
+  resume_ = handover_->resume();
+  return status;
+}
+
+void HandoverService::find_cluster() {
+  replica::Store& store = parts_->node.store;
+  if (handover_ || store.member().waits() || store.view().awaits_backup()) return;
+  archive::NodeNames names = names_in(store.member().cluster_id());
+  if (names.cluster.empty()) return;
+  for (const backup::Version& origin :
+       backup::read_versions(context_.files, store.paths().backup_origins())) {
+    // It was recovered with a peers file.
+    if (origin.index == 0) names.replaced.push_back(origin.cluster);
   }
-  handover_.emplace(archive::Bucket(storage_.front(), name_), std::move(names), clock_);
+  handover_.emplace(bucket(), std::move(names), self(), clock_);
+}
+
+void HandoverService::admit_writes() {
+  parts_->node.store.database().refuse_writes(false);
+  parts_->node.hold_back_writes("");
+  pause_->change([this] { is_decided_ = true; });
 }
 
 void HandoverService::end_writes(const std::string& why) {
   owner_ = backup::Owner::kAnother;
   parts_->node.refuse_writes(why);
-  parts_->node.store.database().end_writes();
+  parts_->node.store.database().refuse_writes(true);
+  pause_->change([this] { is_decided_ = true; });
 }
 
 Status HandoverService::archive_writes(TimePoint deadline) {
@@ -144,7 +167,6 @@ Status HandoverService::archive_writes(TimePoint deadline) {
       return {Code::kDeadline, "queued writes are left"};
     }
   }
-  if (parts_->node.store.view().awaits_backup()) return {};
   if (parts_->node.store.member().is_leader()) {
     // It waits for the writes that were on their way, and for those of earlier leaders.
     const Awaited<Status> applied(pause_);
@@ -155,6 +177,18 @@ Status HandoverService::archive_writes(TimePoint deadline) {
         applied.wait_until(deadline).value_or(Status(Code::kDeadline, "a write is still running")));
   }
   return parts_->archive_writes(deadline);
+}
+
+std::optional<backup::Origin> HandoverService::origin() {
+  return backup::Origin::parse(parts_->node.store.view().restored().origin);
+}
+
+Status HandoverService::may_restore() {
+  // Members cannot agree to drop their data: one that did would join the others again.
+  if (parts_->node.store.member().membership().entries().size() > 1) {
+    return invalid("its cluster has several members");
+  }
+  return check_restores_all(context_, place_, storage_, names_);
 }
 
 }  // namespace rqlite::restore

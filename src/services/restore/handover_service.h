@@ -11,6 +11,7 @@
 #include "common/base/status.h"
 #include "common/base/thread.h"
 #include "services/archive/handover.h"
+#include "services/archive/takeover.h"
 #include "services/backup/config.h"
 #include "services/backup/storage_pool.h"
 #include "services/backup/uploader.h"
@@ -18,21 +19,24 @@
 
 namespace rqlite::restore {
 
-// Connects archive::Handover to a node, for the key "handover" of -auto-backup.
+// Connects archive::Takeover and archive::Handover to a node, for the key "handover" of
+// -auto-backup.
 //
-// Threads: its own, "handover". The main thread calls start() and stop(), that of the restore
-// take(), and any owner() and resume().
+// Threads: its own, "handover". That of the restore calls take(), any owner() and resume(), and the
+// main thread the others.
 class HandoverService final : private archive::Handover::Node {
  public:
   // `names` lacks the cluster. `context` must outlive *this.
-  HandoverService(const backup::BackupConfig& config, archive::Handover::Names names,
+  HandoverService(const backup::BackupConfig& config, archive::NodeNames names,
                   const Context& context);
-  ~HandoverService() override { stop(false); }
+  ~HandoverService() override { (void)stop(false); }
   HandoverService(const HandoverService&) = delete;
   HandoverService& operator=(const HandoverService&) = delete;
 
-  [[nodiscard]] bool is_for(const backup::Place& place) const { return text_of(place) == place_; }
-  // As archive::Handover::take(), with the restore's connections. Does nothing once it has
+  [[nodiscard]] bool is_for(const backup::Place& place) const {
+    return text_of(place) == text_of(place_);
+  }
+  // As archive::Takeover::take(), with the restore's connections. Does nothing once it has
   // succeeded: a restore that keeps failing must not take the storage from later clusters.
   Status take(const std::string& cluster, backup::StoragePool& storages, Nanos timeout);
 
@@ -40,43 +44,58 @@ class HandoverService final : private archive::Handover::Node {
     const OpenNode& node;
     std::function<Status(TimePoint)> archive_writes;  // those that are applied
   };
-  // Call this before clients can write. Waits briefly for the first poll.
+  // Call this before clients can write. The node refuses their writes until it has its data, and
+  // the storage has shown that no other cluster takes any.
   void start(Parts parts);
-  // `is_archived`: all writes of this node are, so the next cluster need not wait for it.
-  void stop(bool is_archived);
+  // Waits briefly until that is decided.
+  void await_claim();
+  // `is_archived`: all writes of this node are, so the next cluster need not wait for it. The error
+  // says why the node cannot tell whether it has missed a handover.
+  Status stop(bool is_archived);
 
   [[nodiscard]] backup::Owner owner() const { return owner_; }
   // archive::Handover documents these. Ask has_missed() after stop().
   using Resume = archive::Handover::Resume;
-  [[nodiscard]] std::optional<Resume> resume() const { return resume_; }  // nullopt: not abandoned
+  [[nodiscard]] Resume resume() const { return resume_; }
   [[nodiscard]] bool has_missed() const { return handover_ && handover_->has_missed(); }
 
  private:
   void run();
-  // Sets `handover_` once the node has a cluster that has claimed the storage or has its data.
-  void find_cluster(const std::string& taken_for, bool has_parts);
+  // Sets `handover_` once the node has a cluster with its data.
+  void find_cluster();
   Status poll();
+  void leave();
+  [[nodiscard]] archive::NodeNames names_in(std::string cluster) const;
+  [[nodiscard]] archive::Bucket bucket() const { return {storage_.front(), name_of(place_)}; }
+
+  archive::Handover::Node& self() { return *this; }
+  void admit_writes() override;
   void end_writes(const std::string& why) override;
   Status archive_writes(TimePoint deadline) override;
+  std::optional<backup::Origin> origin() override;
+  Status may_restore() override;
 
-  const std::string place_;
-  const std::string name_;  // of the backups
-  const archive::Handover::Names names_;
+  const backup::Place place_;
+  const Nanos leave_timeout_;
+  const archive::NodeNames names_;
   const Context& context_;
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
   std::atomic<backup::Owner> owner_{backup::Owner::kUnknown};
-  std::atomic<std::optional<Resume>> resume_;
+  std::atomic<Resume> resume_{Resume::kNot};
 
   // Guarded by the lock of `pause_`.
   std::string taken_for_;  // the cluster for which take() has succeeded
   std::optional<Parts> parts_;
-  bool has_polled_ = false;
+  bool is_decided_ = false;
   std::optional<bool> leaves_;  // set by stop()
+  Status left_{Code::kDeadline, "the storage does not respond"};
   bool has_ended_ = false;
 
-  std::optional<archive::Handover> handover_;  // touched only by run(), while that runs
+  // Touched only by run(), while that runs.
+  std::optional<archive::Takeover> takeover_;
+  std::optional<archive::Handover> handover_;
   Thread thread_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::restore {
@@ -25,37 +26,45 @@ void Service::start() {
   restore_.run(*node_);
   backups_.start(node_->store, node_->recorder,
                  [this] { return handover_ ? handover_->owner() : backup::Owner::kUnknown; });
+  if (handover_ && !context_.stop.stop_requested()) handover_->await_claim();
 }
 
-Service::Resume Service::resume() {
-  const std::optional<Resume> way = handover_ ? handover_->resume() : std::nullopt;
-  if (!way) return Resume::kNot;
-  // Members cannot agree to drop their data: one that did would join the others again.
-  const bool is_alone = node_->store.member().membership().entries().size() == 1;
-  if (*way == Resume::kWithData ||
-      (*way == Resume::kByRestore && is_alone && restore_.restores_all_of(*handover_))) {
-    warn("uploader", "the cluster that took over is gone, so this node {}",
-         *way == Resume::kWithData ? "takes writes again" : "restores its backup");
-    return *way;
-  }
-  if (!std::exchange(has_said_why_, true)) {
-    warn("uploader",
-         "the cluster that took over is gone, but has stored writes. Replace this cluster with "
-         "one that restores the right data");
-  }
-  return Resume::kNot;
+Result<bool> Service::resumes() {
+  using Resume = HandoverService::Resume;
+  const Resume way = handover_ ? handover_->resume() : Resume::kNot;
+  if (way == Resume::kNot) return false;
+  warn("uploader", "the cluster that took over is gone, so this node {}",
+       way == Resume::kWithData ? "takes writes again" : "restores its backup");
+  if (way == Resume::kWithData) return true;
+  const snapshot::DatabaseFiles& paths = node_->store.paths();
+  RETURN_IF_ERROR(context_.files.replace_file(paths.handed_over(), {}));
+  RETURN_IF_ERROR(
+      replica::decide_fresh_start(context_.files, paths, node_->store.member().cluster_id())
+          .status());
+  return true;
+}
+
+bool Service::end_stop(bool is_drained, bool had_cluster) {
+  const bool has_left_nothing = !handover_ || end_handover(is_drained, had_cluster);
+  if (final_upload_ != nullptr && is_drained) backups_.finish_pruning();
+  return has_left_nothing;
 }
 
 bool Service::end_handover(bool is_drained, bool had_cluster) {
-  if (!handover_) return true;
   // A node that has served no client may still have writes of an earlier start.
-  handover_->stop(final_upload_ != nullptr ? is_drained : !had_cluster && !node_);
+  const Status left =
+      handover_->stop(final_upload_ != nullptr ? is_drained : !had_cluster && !node_);
   if (!node_) return true;
   if (handover_->has_missed()) {
     warn("uploader",
          "the next cluster has not waited for this node, and may lack its last writes. Get them "
          "with rqlite-history restore -cluster {}",
          node_->store.member().cluster_id());
+  } else if (!left.ok()) {
+    warn("uploader",
+         "cannot tell whether the next cluster has waited for this node, and a cluster before "
+         "will not resume: {}",
+         left.text());
   }
   const std::uint64_t letters = node_->dead_letters();
   if (letters > 0) {
@@ -64,7 +73,7 @@ bool Service::end_handover(bool is_drained, bool had_cluster) {
          "folder can resend them",
          letters, node_->store.paths().queue());
   }
-  return !handover_->has_missed() && letters == 0;
+  return !handover_->has_missed() && left.ok() && letters == 0;
 }
 
 }  // namespace rqlite::restore

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/base/clock.h"
+#include "common/base/result.h"
 #include "common/base/status.h"
 #include "services/restore/auto_restore.h"
 #include "services/restore/automatic_backups.h"
@@ -34,22 +35,22 @@ class Service {
   Status download(const std::string& cluster) { return restore_.download(cluster); }
   [[nodiscard]] bool has_backup() const { return restore_.has_backup(); }
 
-  // Call this before clients can write, so that a later cluster waits for their writes.
+  // Call this before clients can write, so that they write to one cluster at a time.
   void open(OpenNode node);
   // Blocks until the cluster has its data or a stop is requested, and then begins the backups.
   void start();
 
-  // Whether and how the node should start again, because it has handed over and its successor is
-  // gone. Call this often.
-  using Resume = HandoverService::Resume;
-  [[nodiscard]] Resume resume();
+  // Whether the node should start again, because it has handed over and its successor is gone. If
+  // it has to restore that cluster's writes, its data directory is now marked for a fresh start.
+  // Call this often. The error is fatal.
+  Result<bool> resumes();
 
   // Returns the archive that the stop must complete, or null if there is none.
   FinalUpload* begin_stop() { return final_upload_ = backups_.begin_stop(); }
   // Lets the next cluster go ahead at once if this node leaves no write behind. `is_drained`: the
   // stop has finished its work. `had_cluster`: the data directory had one at the start. Returns
   // false, and logs why, if the next cluster may lack writes that this node has acknowledged.
-  bool end_handover(bool is_drained, bool had_cluster);
+  bool end_stop(bool is_drained, bool had_cluster);
   void stop() { backups_.stop(); }
 
   // See AutomaticBackups::archive_writes().
@@ -62,13 +63,14 @@ class Service {
   }
 
  private:
+  bool end_handover(bool is_drained, bool had_cluster);
+
   const Context context_;
   std::unique_ptr<OpenNode> node_;  // null before open()
   AutomaticBackups backups_{context_};
   std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
   AutoRestore restore_{context_};
   FinalUpload* final_upload_ = nullptr;
-  bool has_said_why_ = false;  // it cannot resume
 };
 
 }  // namespace rqlite::restore

@@ -44,7 +44,7 @@ void Database::hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then) {
   parts_.proposer.hold_writes(std::move(then));
 }
 
-void Database::end_writes() { parts_.proposer.end_writes(); }
+void Database::refuse_writes(bool refuses) { parts_.proposer.refuse_writes(refuses); }
 
 Nanos Database::time_limit_of(command::UserView user, Nanos timeout) const {
   return parts_.proposer.time_limit_of(user, timeout);

@@ -93,9 +93,10 @@ class Database final : private Reads::Log {
   // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
 
-  // From now on, this node proposes no write of a client, except for the batches of queues. Once
-  // hold_writes() has succeeded after that, the last one is applied.
-  void end_writes();
+  // While this is on, this node proposes no write of a client, except for the batches of queues and
+  // the database that the cluster awaits. Once hold_writes() has succeeded after that, the last one
+  // is applied.
+  void refuse_writes(bool refuses);
 
   // Cancels the long write that runs on this leader, if it matches, and calls `then` once its
   // client is told. False: none matches.

@@ -138,23 +138,37 @@ def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, do
         old.await_log("node HTTP API available")
 
 
-@pytest.mark.parametrize("end", ["stop", "kill"])
-def test_old_container_resumes_with_the_writes_of_a_successor_that_is_gone(end, start, documented, home):
+def test_old_container_resumes_with_the_writes_of_a_successor_that_has_stopped(start, documented, home):
     flags = documented(directory(home / "b"))
     old = start(flags)
     old.client.must(TABLE, [INSERT, "a"])
     old.client.queue(["INSERT INTO later VALUES(1)"])
     new = start(flags)
     rows = archive(new, [INSERT, "b"], "CREATE TABLE later(v)")
-    getattr(new, end)()
+    assert new.stop() == 0
     eventually(old.is_ready, within=60)
     assert old.client.rows(SELECT) == rows
     assert old.client.send("POST", "/db/queue/failed?all").status == 200
     assert old.client.rows("SELECT * FROM later") == [[1]]
     old.client.must([INSERT, "c"])
     assert old.stop() == 0
-    assert not list(old.data.glob("removed*"))
+    assert {"db.sqlite", "history"} <= {each.name for each in (old.data / "removed-1").iterdir()}
     assert len(restored(flags[1])) == 3
+
+
+def test_restarted_container_takes_no_writes_until_it_reaches_the_storage(start, documented, s3):
+    node = start(documented(s3.place()))
+    archive(node, TABLE)
+    assert node.stop() == 0
+    s3.process.send_signal(signal.SIGSTOP)
+    node.launch()
+    node.await_log("is now Leader")
+    for reply in (node.client.execute([[INSERT, "a"]]), node.client.queue([[INSERT, "a"]])):
+        assert reply.status == 503 and "until the storage of its backups" in reply.text
+    assert node.client.rows(SELECT) == []
+    s3.process.send_signal(signal.SIGCONT)
+    eventually(node.is_ready, within=60)
+    node.client.must([INSERT, "a"])
 
 
 def test_failed_container_that_returns_does_not_hide_later_writes_of_its_origin(start, documented, home):

@@ -36,7 +36,7 @@ class Container {
                   files, system_clock()) {}
   // As after a kill, the storage learns nothing.
   ~Container() {
-    service_.end_handover(/*is_drained=*/false, /*had_cluster=*/true);
+    service_.end_stop(/*is_drained=*/false, /*had_cluster=*/true);
     service_.stop();
   }
   Container(const Container&) = delete;
@@ -64,15 +64,16 @@ class Container {
     member.found(cluster_, {{member.raft_id(), {"n1", "localhost:4002"}}}, true,
                  service_.has_backup(), command::kLevelMax);
     service_.open({*store_, recorder_, [](bool) {},
+                   [this](const std::string& why) { is_held_back_ = !why.empty(); },
                    [this](const std::string&) { refuses_writes_ = true; },
                    [this] { return deliver_queued_write(); }});
     service_.start();
-    while (!member.is_ready()) std::this_thread::yield();
+    while (!member.is_ready() || is_held_back_) std::this_thread::yield();
     return {};
   }
   Status stop() {
     Status status = service_.begin_stop()->complete(TimePoint::max());
-    service_.end_handover(status.ok(), /*had_cluster=*/false);
+    service_.end_stop(status.ok(), /*had_cluster=*/false);
     return status;
   }
 
@@ -110,6 +111,7 @@ class Container {
   const sqlite::ConnectionSettings connection_;
   const std::string cluster_ = replica::make_cluster_id();
   std::stop_source stop_;
+  std::atomic<bool> is_held_back_{false};
   std::atomic<bool> refuses_writes_{false};
   std::atomic<bool> has_queued_row_{false};
   Service service_;
@@ -187,7 +189,7 @@ TEST_F(RestoreServiceTest, CorruptBackupIsNoReasonToBeginEmpty) {
 
 TEST_F(RestoreServiceTest, StopEndsTheWaitForAClusterThatHasLeftWritesBehind) {
   ASSERT_NO_FATAL_FAILURE(serve_on_old());
-  old_.service().end_handover(/*is_drained=*/false, /*had_cluster=*/false);
+  old_.service().end_stop(/*is_drained=*/false, /*had_cluster=*/false);
   new_.request_stop();
   EXPECT_THAT(new_.download().text(), HasSubstr("interrupted"));
 }

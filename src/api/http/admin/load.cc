@@ -14,6 +14,7 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
+#include "storage/replica/store.h"
 #include "storage/sqlite/text/script.h"
 #include "storage/sqlite/text/shell_dump.h"
 #include "storage/sqlite/text/sql_text.h"
@@ -239,7 +240,9 @@ ProxyOptions load_proxy_options(LocalNode& node, const net::Request& request) {
 
 // If it returns false, the request's body is in an Upload.
 bool refuses_upload(LocalNode& node, net::Request& request, net::Reply& reply) {
-  if (refuses_write(node, reply)) return true;
+  // A cluster whose restore fails gets its data this way.
+  const bool awaits_backup = node.is_open() && node.store()->view().awaits_backup();
+  if (!awaits_backup && refuses_write(node, reply)) return true;
   auto upload = std::dynamic_pointer_cast<Upload>(request.taken);
   if (!upload) {
     // The body came with the head, or before the store was open.

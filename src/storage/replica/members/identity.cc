@@ -52,6 +52,9 @@ Status put_away(FileSystem& files, const snapshot::DatabaseFiles& paths,
   RETURN_IF_ERROR(move_if_there(files, paths.main(), away.main()));
   RETURN_IF_ERROR(move_if_there(files, paths.wal(), away.wal()));
   RETURN_IF_ERROR(move_if_there(files, paths.set_aside(), away.set_aside()));
+  // A new cluster would discard it. A member that joins its cluster again continues it.
+  if (has_handed_over(files, paths.directory))
+    RETURN_IF_ERROR(move_if_there(files, paths.history(), away.history()));
   RETURN_IF_ERROR(files.sync_directory(away.directory));
   RETURN_IF_ERROR(move_if_there(files, paths.raft(), away.raft()));
   return files.sync_directory(away.directory);
@@ -63,7 +66,8 @@ bool may_be_needed(FileSystem& files, const snapshot::DatabaseFiles& away,
                    const std::string& cluster_id) {
   const Result<FileSystem::Kind> database = files.kind(away.main());
   if (database.ok() && *database == FileSystem::Kind::kNothing) return false;  // see discard()
-  if (has_handed_over(files, away.directory)) return false;
+  // The cluster that it has restored may have been a copy with the same settings.
+  if (has_handed_over(files, away.directory)) return true;
   const Result<bool> exists = files.exists(away.snapshot());
   if (!exists.ok() || !*exists) return true;
   const std::optional<snapshot::SnapshotRecord> record =

@@ -57,8 +57,8 @@ Result<bool> has_put_away(FileSystem& files, const snapshot::DatabaseFiles& path
 bool has_handed_over(FileSystem& files, const std::string& directory);
 
 // Deletes the backup, because the cluster `cluster_id` has sent this node its data. A backup from
-// another cluster may be the only copy, so it is renamed instead and kept for the operator. Returns
-// the new directory name, or an empty string.
+// another cluster, or from before a handover, may be the only copy, so it is renamed instead and
+// kept for the operator. Returns the new directory name, or an empty string.
 Result<std::string> forget_put_away(FileSystem& files, const snapshot::DatabaseFiles& paths,
                                     const std::string& cluster_id);
 

@@ -21,11 +21,12 @@ bool is_forwardable(BytesView batch, const command::Origin& origin) {
   return reader.ok() && origin.answered_below <= origin.number;
 }
 
-bool is_unqueued_write(BytesView encoded) {
+bool is_unqueued_write(BytesView encoded, bool awaits_backup) {
   const std::optional<command::Command> command = command::decode_command(encoded);
   if (!command) return false;
   const auto* const load = std::get_if<command::Replacement>(&command->task);
-  return load != nullptr ? !load->is_awaited : !command->requests.empty() && !command->place;
+  return load != nullptr ? !load->is_awaited && !awaits_backup
+                         : !command->requests.empty() && !command->place;
 }
 
 Status not_forwardable() { return {Code::kInvalid, "what was forwarded is not one write"}; }
@@ -248,7 +249,7 @@ void Proposer::propose_now(Bytes command, std::unique_ptr<WriteCallback> callbac
     return callback->failed({Code::kNoLeader, "leader not found"});
   }
   // Here, because the gate knows which calls of this function have ended.
-  if (has_ended_writes_ && is_unqueued_write(command)) {
+  if (refuses_writes_ && is_unqueued_write(command, view_.awaits_backup())) {
     return callback->failed({Code::kUnavailable, "this node takes no more writes"});
   }
   if (Status stalled = log_.stalled(); !stalled.ok()) {

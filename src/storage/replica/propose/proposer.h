@@ -69,7 +69,7 @@ class Proposer final : public Replacer::Log {
                      std::unique_ptr<WriteCallback> callback);
   void hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then);
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
-  void end_writes() { has_ended_writes_ = true; }
+  void refuse_writes(bool refuses) { refuses_writes_ = refuses; }
   // The pieces of a new database, and finally the entry that installs it.
   void put(const command::Piece& piece, std::unique_ptr<WriteCallback> callback) override;
   void put(const command::Replacement& replacement,
@@ -123,7 +123,7 @@ class Proposer final : public Replacer::Log {
   const Clock& clock_;
 
   const bool foreign_keys_;
-  std::atomic<bool> has_ended_writes_{false};
+  std::atomic<bool> refuses_writes_{false};
   std::atomic<std::uint64_t> proposed_{0};
   std::atomic<std::uint64_t> proposed_bytes_{0};
   std::atomic<std::size_t> queued_bytes_{0};  // of the batches that have no outcome yet
