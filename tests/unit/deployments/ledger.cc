@@ -1,0 +1,62 @@
+#include "deployments/ledger.h"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+#include "common/base/log.h"
+#include "services/archive/takeover.h"
+
+namespace rqlite::deployments {
+
+void fail(const std::string& why) {
+  log("test", "FAILED: {}", why);
+  std::_Exit(1);
+}
+
+void Ledger::on_log(std::string_view line) {
+  const auto says = [&](std::string_view text) { return line.find(text) != std::string::npos; };
+  has_warned_of_fork_ |= says("WARNING: two clusters have written at the same time");
+  if (!says("WARNING: the cluster before has not handed over")) return;
+  for (Container& each : containers_) {
+    const bool was_disturbed =
+        each.life() == Container::Life::kPaused ||
+        each.link().disturbed_until > scheduler::elapsed() - archive::Takeover::kSilentAfter;
+    if (was_disturbed && each.id() != scheduler::current_group()) hidden_.insert(&each);
+  }
+}
+
+void Ledger::on_acknowledged(Container& container, const std::string& row) {
+  log("client", "stored {}", row);
+  writes_.emplace(row, Write{&container.volume()});
+  has_hidden_writes_ |= hidden_.contains(&container);
+  for (Container& other : containers_) {
+    // One that has seen the handover has no excuse for later.
+    if (other.life() == Container::Life::kRunning && &other != &container &&
+        other.refusal().find("has taken over") != std::string::npos) {
+      hidden_.erase(&other);
+    }
+    if (&other == &container || !other.takes_writes()) continue;
+    if (!hidden_.contains(&container) && !hidden_.contains(&other))
+      fail(fmt::format("containers {} and {} both take writes", container.id(), other.id()));
+  }
+}
+
+void Ledger::on_exit(Container& container) {
+  if (container.exit_status() != 0) return;
+  for (auto& [row, write] : writes_) write.is_promised |= write.volume == &container.volume();
+}
+
+void Ledger::check_restore(Container& last) {
+  std::vector<std::string> rows;
+  rows.reserve(writes_.size());
+  for (const auto& [row, write] : writes_) rows.push_back(row);
+  for (const std::string& row : last.lacks(rows)) {
+    const Write& write = writes_.at(row);
+    if (write.is_promised && !(has_hidden_writes_ && has_warned_of_fork_))
+      fail(row + " is lost, although its container has exited with status 0");
+    if (!write.volume->has(row)) fail(row + " is lost, and its container has deleted it");
+  }
+}
+
+}  // namespace rqlite::deployments
