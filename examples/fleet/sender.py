@@ -5,16 +5,15 @@ As a program, it reads one JSON object from each line of its input, and ends whe
 import argparse
 import json
 import logging
+import os
 import random
 import secrets
-import signal
 import sqlite3
 import sys
+import threading
 import time
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
-from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -26,7 +25,7 @@ class Sender:
     def __init__(self, nodes: list[str], token: Path, buffer: Path) -> None:
         self.nodes = random.sample(nodes, len(nodes))  # spreads the fleet over the nodes
         self.token = token
-        self.buffer = sqlite3.connect(buffer)
+        self.buffer = sqlite3.connect(buffer, timeout=86400)  # a burst of readings keeps it locked
         # Several runs may share the file. If positions were reused, one could delete another's new reading.
         self.buffer.execute(
             "CREATE TABLE IF NOT EXISTS unsent(position INTEGER PRIMARY KEY AUTOINCREMENT, reading TEXT)")
@@ -46,6 +45,9 @@ class Sender:
             with self.buffer:
                 self.buffer.execute("DELETE FROM unsent WHERE position <= ?", [rows[-1][0]])
         return True
+
+    def has_unsent(self) -> bool:
+        return bool(self.buffer.execute("SELECT 1 FROM unsent LIMIT 1").fetchall())
 
     def send(self, body: str) -> bool:
         """Tries each node once. A failed attempt may have been stored, but the trigger drops repeats."""
@@ -84,24 +86,31 @@ def buffer_input(sender: Sender) -> bool:
     return is_complete
 
 
+def keep_sending(nodes: list[str], token: Path, buffer: Path) -> None:
+    """Runs on its own thread, so that readings reach the file while a node does not respond."""
+    try:
+        sender = Sender(nodes, token, buffer)
+        while True:
+            # After an outage, the devices must not all return at once.
+            time.sleep(0.2 if sender.flush() else random.uniform(1, 5))
+    except Exception:
+        logging.exception("cannot send any more")
+        os._exit(1)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--token", type=Path, required=True, help="the file with the device's token")
     parser.add_argument("--buffer", type=Path, required=True, help="the file for unsent readings")
     parser.add_argument("nodes", nargs="+", metavar="URL", help="such as https://db1.example.com:4001")
     options = parser.parse_args()
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C ends both threads
-    new_sender = partial(Sender, options.nodes, options.token, options.buffer)
-    sender = new_sender()
-    # On another thread, so that readings reach the file while a node does not respond.
-    reading = ThreadPoolExecutor().submit(lambda: buffer_input(new_sender()))
-    while True:
-        is_last = reading.done()
-        if not sender.flush():
-            time.sleep(random.uniform(1, 5))  # after an outage, the devices must not all return at once
-        elif is_last:
-            return 0 if reading.result() else 1
-        wait([reading], timeout=1)
+    settings = options.nodes, options.token, options.buffer
+    sender = Sender(*settings)
+    threading.Thread(target=keep_sending, args=settings, daemon=True).start()
+    is_complete = buffer_input(sender)
+    while sender.has_unsent():
+        time.sleep(0.2)
+    return 0 if is_complete else 1
 
 
 if __name__ == "__main__":

@@ -60,6 +60,7 @@ def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_n
     node, owner = start_node("-auth", home / "users.json"), basic("o", "p")
     node.client.send("POST", "/db/execute", [
         "CREATE TABLE readings(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time))",
+        "CREATE VIEW own_view AS SELECT device, celsius FROM readings",
         "CREATE VIEW my_readings AS SELECT time, celsius FROM readings WHERE device = current_user()",
         "CREATE TRIGGER add_reading INSTEAD OF INSERT ON my_readings BEGIN "
         "INSERT INTO readings VALUES (current_user(), new.time, new.celsius); END"], owner)
@@ -70,7 +71,7 @@ def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_n
                 "RQLITE_HOST": f"http://{node.host}:{node.port}"}
     subprocess.run(["bash", "-ec", *blocks("Migrate the recipe of 0.7.0")], cwd=EXAMPLE, check=True,
                    env=os.environ | settings)
-    reply = node.client.send("POST", "/db/query", ["SELECT device, celsius FROM readings ORDER BY 2"], owner)
+    reply = node.client.send("POST", "/db/query", ["SELECT * FROM own_view ORDER BY celsius"], owner)
     assert reply.json["results"][0]["values"] == [["sensor-1", 1], ["sensor-1", 2]]
 
 
@@ -220,3 +221,11 @@ def test_sender_buffers_its_input_while_a_node_is_silent_and_skips_bad_lines(fil
                 eventually(lambda: unsent(files[1]) == [1, 2])
         finally:
             program.kill()
+
+
+def test_sender_ends_if_it_cannot_write_its_buffer_during_an_outage(files):
+    command = [sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
+               f"http://127.0.0.1:{free_ports(1)[0]}"]
+    done = subprocess.run(["prlimit", "--fsize=32768", *command], input=json.dumps({"text": "a" * 50_000}),
+                          text=True, capture_output=True, timeout=60)
+    assert done.returncode == 1 and "sqlite3.OperationalError" in done.stderr
