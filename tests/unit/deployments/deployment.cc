@@ -87,6 +87,8 @@ void Deployment::take_random_step() {
   const std::uint64_t step = random_.below(living.empty() ? 4 : 12);
   if (step < 4 && living.size() < kAliveMax) {
     if (step < 2) return bring_back();
+    if (has_bad_links_ && !living.empty() && random_.chance(0.25))
+      cut_off(*any_of(random_, living));
     start_empty();
     return;
   }
@@ -137,6 +139,16 @@ void Deployment::disturb(Container& container) {
   log("test", "for {}, {} of the {} of {} get fault {}", format_duration(time), link.share,
       link.only_uploads ? "uploads" : "requests", container.id(),
       link.fault ? std::to_string(static_cast<int>(*link.fault)) : "any");
+}
+
+// For long enough to hide a new cluster's start.
+void Deployment::cut_off(Container& container) {
+  was_disturbed_ = true;
+  Link& link = container.link();
+  const Nanos time = any_time(random_, 12s, 45s);
+  link = {scheduler::elapsed() + time, 1.0,
+          any_of(random_, std::array{Fault::kRefused, Fault::kHangs}), false, link.disturbed_until};
+  log("test", "for {}, {} cannot reach the bucket", format_duration(time), container.id());
 }
 
 void Deployment::end_faults() {

@@ -34,6 +34,7 @@ class Deployment {
   void take_random_step();
   void bring_back();
   void disturb(Container& container);
+  void cut_off(Container& container);
   void end_faults();
   // Returns the container that then takes writes.
   Container& end_outage();

@@ -98,7 +98,8 @@ TEST(Deployments, OneContainerTakesWritesAndNoneIsLostSilently) {
   }
   for (const auto& [name, count] : counts) {
     fmt::print("{}: {}\n", name, count);
-    if (counts["histories"] >= 60) {
+    // The rarest occur in about one history of 20.
+    if (counts["histories"] >= 300) {
       EXPECT_GT(count, 0) << name;
     }
   }
