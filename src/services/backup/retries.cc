@@ -1,8 +1,10 @@
 #include "services/backup/retries.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -18,10 +20,10 @@ constexpr int kAttempts = 5;
 constexpr Nanos kFirstPause = 500ms;
 
 // A connection that was dropped silently must not hold up a small request for minutes. AWS advises
-// repeating one after 2 s. The time doubles, and the last attempts have no such limit, so a storage
-// that is only slow still works.
-constexpr int kImpatientAttempts = 3;
-constexpr Nanos kFirstSmallTimeout = 2s;
+// repeating one after 2 s. If the storage is only slow, that costs one attempt: the second one gets
+// five times as long, and later requests twice the time of the last.
+constexpr std::array kPatienceOfAttempts{1, 5};
+constexpr Nanos kSmallTimeoutMin = 2s;
 constexpr std::uint64_t kSmallBytesMax = 512 << 10;
 
 // A download may be large, and the service may take long to join the parts of an upload.
@@ -54,7 +56,10 @@ bool may_pass(const Result<curl::Response>& outcome) {
 }
 
 Send with_retries(Send send, const Clock& clock, Sleeper& sleeper) {
-  return [send = std::move(send), &clock, &sleeper](const curl::Request& request) {
+  // Of the last small request that only read, and of the last other one. Copies share it.
+  const auto times = std::make_shared<std::array<Nanos, 2>>();
+  return [send = std::move(send), &clock, &sleeper, times](const curl::Request& request) {
+    Nanos& last_took = times->at(request.method == "GET" || request.method == "HEAD" ? 0 : 1);
     const bool has_timeout = request.timeout > Nanos::zero();
     const TimePoint deadline = has_timeout ? later(clock.now(), request.timeout) : TimePoint::max();
     curl::Request attempt = request;
@@ -67,11 +72,14 @@ Send with_retries(Send send, const Clock& clock, Sleeper& sleeper) {
     }
     for (int failed = 0;; failed++) {
       attempt.timeout = has_timeout ? deadline - clock.now() : Nanos::zero();
-      if (failed < kImpatientAttempts && is_small(request)) {
-        const Nanos limit = kFirstSmallTimeout * (1 << failed);
+      if (std::cmp_less(failed, kPatienceOfAttempts.size()) && is_small(request)) {
+        const Nanos limit = std::max(kSmallTimeoutMin, 2 * last_took) *
+                            kPatienceOfAttempts.at(static_cast<std::size_t>(failed));
         attempt.timeout = has_timeout ? std::min(attempt.timeout, limit) : limit;
       }
+      const TimePoint began = clock.now();
       Result<curl::Response> outcome = send(attempt);
+      if (outcome.ok() && is_small(request)) last_took = clock.now() - began;
       if (failed + 1 == kAttempts || has_passed_data || !may_pass(outcome)) return outcome;
       const Nanos pause = kFirstPause * (1 << failed);
       if (later(clock.now(), pause) >= deadline || !sleeper.sleep(pause)) return outcome;

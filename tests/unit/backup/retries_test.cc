@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "backup/fake_server.h"
@@ -74,12 +75,27 @@ TEST_F(RetriesTest, OnlySmallRequestsAreRepeatedSoon) {
     return timeouts;
   };
   replies_ = {Status(Code::kDeadline, "it hangs")};
-  EXPECT_THAT(timeouts_of({.url = "u", .body = "small"}), ElementsAre(2s, 4s, 8s, 0s, 0s));
+  EXPECT_THAT(timeouts_of({.url = "u", .body = "small"}), ElementsAre(2s, 10s, 0s, 0s, 0s));
   const auto take = [](BytesView) { return Status(); };
   for (const curl::Request& large : {curl::Request{.url = "u", .body = Bytes(1 << 20, 'x')},
                                      curl::Request{.url = "u", .on_piece = take}}) {
     EXPECT_THAT(timeouts_of(large), ElementsAre(0s, 0s, 0s, 0s, 0s));
   }
+}
+
+TEST_F(RetriesTest, SlowStorageCostsOneAttempt) {
+  int attempts = 0;
+  const Send slow = [&](const curl::Request& request) -> Result<curl::Response> {
+    attempts++;
+    const Nanos takes = request.method == "PUT" ? 7s : 0s;
+    clock_.advance(std::min(takes, request.timeout));
+    if (request.timeout < takes) return Status(Code::kDeadline, "timeout");
+    return FakeServer::response(200);
+  };
+  const Send send = with_retries(slow, clock_, sleeper_);
+  for (const char* method : {"PUT", "HEAD", "PUT", "HEAD", "PUT"})
+    EXPECT_TRUE(send({.method = method, .url = "u"}).ok());
+  EXPECT_EQ(attempts, 6);
 }
 
 TEST_F(RetriesTest, DownloadThatDeliveredDataIsNotRepeated) {
