@@ -67,6 +67,8 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
   const std::string& plain_name = name_of(config.place);
   if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
+  // A cluster that does not know its origin may never store a backup there.
+  if (!last.ok() && is_temporary(last.error())) return last.error();
   const bool is_known = last.ok() && *last;
   return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
 }
