@@ -39,6 +39,7 @@ void Node::fail_hard(const Status& why) {
 }
 
 bool Node::resumes_after_handover() {
+  if (restore_.should_step_down()) cluster_->members().hand_over("", [](const Status&) {});
   const Result<bool> resumes = restore_.resumes();
   if (!resumes.ok()) fail_hard(resumes.error());
   if (!*resumes) return false;

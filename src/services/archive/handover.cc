@@ -74,7 +74,8 @@ Status Handover::claim() {
   RETURN_IF_ERROR(serve());
   if (state_ != State::kClaiming) return {};
   if (marker_.empty()) return {Code::kUnavailable, "a new cluster has removed this node's marker"};
-  RETURN_IF_ERROR(remove_own(*entries, /*with_notes=*/true));
+  RETURN_IF_ERROR(remove_own(*entries));
+  RETURN_IF_ERROR(remove_outdated(*entries));
   has_missed_ = false;
   has_served_ = true;
   state_ = State::kServing;
@@ -127,11 +128,19 @@ const HandoverFolder::Entry* Handover::other_marker(const Entries& entries) cons
   return found == entries.end() ? nullptr : &*found;
 }
 
-Status Handover::remove_own(const Entries& entries, bool with_notes) {
+Status Handover::remove_own(const Entries& entries) {
   for (const HandoverFolder::Entry& each : entries) {
-    if (!each.is_of(names_) || each.name == marker_ || (each.kind == kMissed && !with_notes))
-      continue;
-    RETURN_IF_ERROR(folder_.remove(each.name));
+    if (each.is_of(names_) && each.name != marker_ && each.kind != kMissed)
+      RETURN_IF_ERROR(folder_.remove(each.name));
+  }
+  return {};
+}
+
+Status Handover::remove_outdated(const Entries& entries) {
+  for (const HandoverFolder::Entry& each : entries) {
+    // Members that join after a recovery do not know which cluster this one replaces.
+    if (each.kind == kMissed ? each.cluster == names_.cluster : names_.replaces(each.cluster))
+      RETURN_IF_ERROR(folder_.remove(each.name));
   }
   return {};
 }

@@ -103,8 +103,10 @@ class Handover {
   Result<Entries> list();
   // A marker of another cluster; null if there is none.
   [[nodiscard]] const HandoverFolder::Entry* other_marker(const Entries& entries) const;
-  // Removes this node's objects, except for `marker_`, and for notes unless `with_notes`.
-  Status remove_own(const Entries& entries, bool with_notes = false);
+  // Removes this node's objects, except for `marker_` and for notes.
+  Status remove_own(const Entries& entries);
+  // For a node that begins to serve: the notes for its cluster, and the objects of replaced ones.
+  Status remove_outdated(const Entries& entries);
   // Stores a new marker in place of the last one.
   Status renew_marker();
   // Whether the owner and its heartbeats are the same as at the last call.

@@ -21,16 +21,18 @@ HandoverFolder::Entry entry_named(const std::string& name) {
   using enum HandoverFolder::Kind;
   std::string_view rest = name;
   HandoverFolder::Kind kind = name.ends_with("_starting_0") ? kStarting : kMarker;
+  std::uint64_t missed_at = 0;
   if (rest.starts_with(kMissedStart)) {
     kind = kMissed;
     rest.remove_prefix(kMissedStart.size());
-    take_until(rest, '_');  // the time
+    missed_at = to_number(take_until(rest, '_')).value_or(0);
   } else if (rest.starts_with('.')) {
     kind = kHeartbeat;
     rest.remove_prefix(1);
   }
   const std::string cluster(take_until(rest, '_'));
-  return {kind, name, cluster, std::string(take_until(rest, '_'))};
+  return {kind, name, cluster, std::string(take_until(rest, '_')),
+          static_cast<std::int64_t>(missed_at)};
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -62,6 +63,7 @@ class HandoverFolder {
     std::string name;
     std::string cluster;
     std::string member;
+    std::int64_t missed_at = 0;  // of kMissed, in Unix milliseconds
 
     [[nodiscard]] bool is_of(const NodeNames& node) const {
       return cluster == node.cluster && member == node.member;

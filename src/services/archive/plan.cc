@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <utility>
 #include <variant>
 
 #include "services/archive/branches.h"
+#include "services/archive/handover_folder.h"
 #include "services/backup/object_names.h"
 #include "services/backup/restore.h"
 
@@ -92,6 +94,17 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
   return plan;
 }
 
+// When a new cluster has last given up on each cluster that has not served since.
+Result<std::map<std::string, std::int64_t>> missed_handovers(const Bucket& bucket) {
+  const auto entries = HandoverFolder(bucket, system_clock()).list();
+  if (!entries.ok()) return entries.error();
+  std::map<std::string, std::int64_t> times;
+  for (const HandoverFolder::Entry& each : *entries) {
+    if (each.kind == HandoverFolder::Kind::kMissed) times[each.cluster] = each.missed_at;
+  }
+  return times;
+}
+
 // The newest backup need not be that of the branch with the newest change.
 Status choose_branch(const Bucket& bucket, Plan& plan) {
   Result<std::vector<Branch>> branches = find_branches(bucket, kLinksChecked);
@@ -109,8 +122,17 @@ Status choose_branch(const Bucket& bucket, Plan& plan) {
   }
   std::erase_if(*branches,
                 [&](const Branch& each) { return each.base.cluster == chosen.base.cluster; });
+  if (std::ranges::none_of(*branches, &Branch::is_open)) return {};
+  const auto missed = missed_handovers(bucket);
+  if (!missed.ok()) return missed.error();
+  // What a cluster writes after it has missed a handover, such as the spool of a crashed node, must
+  // not displace the writes of its successor.
+  const auto rank = [&](const Branch& branch) {
+    const auto found = missed->find(branch.base.cluster);
+    return found == missed->end() ? branch.changed_at : std::min(branch.changed_at, found->second);
+  };
   for (Branch& each : *branches) {
-    if (each.changed_at > chosen.changed_at) std::swap(each, chosen);
+    if (rank(each) > rank(chosen)) std::swap(each, chosen);
   }
   if (chosen.base != plan.base) {
     Result<Plan> other = plan_in_cluster(bucket, {}, chosen.base.cluster);

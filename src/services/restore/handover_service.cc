@@ -65,6 +65,10 @@ void HandoverService::await_claim() {
   (void)pause_->wait([this] { return is_decided_; }, later(clock_.now(), kHandoverCallTimeout));
 }
 
+bool HandoverService::is_decided() {
+  return pause_->wait([this] { return is_decided_; }, clock_.now());
+}
+
 Status HandoverService::stop(bool is_archived) {
   bool has_parts = false;
   pause_->change([&] {
@@ -148,6 +152,7 @@ void HandoverService::find_cluster() {
 }
 
 void HandoverService::admit_writes() {
+  owner_ = handover_->is_owner() ? backup::Owner::kThis : backup::Owner::kUnknown;
   parts_->node.store.database().refuse_writes(false);
   parts_->node.hold_back_writes("");
   pause_->change([this] { is_decided_ = true; });

@@ -49,6 +49,7 @@ class HandoverService final : private archive::Handover::Node {
   void start(Parts parts);
   // Waits briefly until that is decided.
   void await_claim();
+  [[nodiscard]] bool is_decided();
   // `is_archived`: all writes of this node are, so the next cluster need not wait for it. The error
   // says why the node cannot tell whether it has missed a handover.
   Status stop(bool is_archived);
@@ -82,7 +83,8 @@ class HandoverService final : private archive::Handover::Node {
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   backup::StoragePool storage_;
-  std::atomic<backup::Owner> owner_{backup::Owner::kUnknown};
+  // Until the node serves, a scheduled backup might displace the writes of another cluster.
+  std::atomic<backup::Owner> owner_{backup::Owner::kAnother};
   std::atomic<Resume> resume_{Resume::kNot};
 
   // Guarded by the lock of `pause_`.

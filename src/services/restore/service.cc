@@ -1,5 +1,6 @@
 #include "services/restore/service.h"
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -24,9 +25,23 @@ void Service::open(OpenNode node) {
 
 void Service::start() {
   restore_.run(*node_);
+  // First, or an overdue backup would be skipped.
+  if (handover_ && !context_.stop.stop_requested()) handover_->await_claim();
   backups_.start(node_->store, node_->recorder,
                  [this] { return handover_ ? handover_->owner() : backup::Owner::kUnknown; });
-  if (handover_ && !context_.stop.stop_requested()) handover_->await_claim();
+}
+
+bool Service::should_step_down() {
+  // The next leader may be in the same state.
+  constexpr auto kStepDownsApart = std::chrono::seconds(15);
+  replica::ClusterMember& member = node_->store.member();
+  if (!handover_ || handover_->is_decided() || !member.is_leader() ||
+      member.membership().voters() < 2 || context_.clock.now() < next_step_down_) {
+    return false;
+  }
+  next_step_down_ = later(context_.clock.now(), kStepDownsApart);
+  log("uploader", "this leader has not reached the storage yet, so it transfers its leadership");
+  return true;
 }
 
 Result<bool> Service::resumes() {

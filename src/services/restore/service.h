@@ -40,6 +40,9 @@ class Service {
   // Blocks until the cluster has its data or a stop is requested, and then begins the backups.
   void start();
 
+  // Whether the node should let another member lead, because it has not reached the storage since
+  // its start, and so refuses the writes of all members. Call this often.
+  bool should_step_down();
   // Whether the node should start again, because it has handed over and its successor is gone. If
   // it has to restore that cluster's writes, its data directory is now marked for a fresh start.
   // Call this often. The error is fatal.
@@ -71,6 +74,7 @@ class Service {
   std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
   AutoRestore restore_{context_};
   FinalUpload* final_upload_ = nullptr;
+  TimePoint next_step_down_;
 };
 
 }  // namespace rqlite::restore

@@ -171,6 +171,28 @@ def test_restarted_container_takes_no_writes_until_it_reaches_the_storage(start,
     node.client.must([INSERT, "a"])
 
 
+def test_leader_that_has_not_reached_the_storage_steps_down(make_member, documented, s3):
+    flags = documented(s3.place())
+    nodes = [in_environment(make_member(*flags)) for _ in range(3)]
+    for node in nodes:
+        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
+    launch(nodes)
+    for node in nodes:
+        eventually(node.is_ready, within=60)
+    nodes[0].client.must(TABLE)
+    s3.process.send_signal(signal.SIGSTOP)
+    try:
+        restarted, other, _ = sorted(nodes, key=lambda each: each.client.status("store.raft.state"))
+        restarted.kill()
+        restarted.launch()
+        restarted.await_log("node HTTP API available")
+        other.client.send("POST", "/leader?wait", {"id": restarted.client.status("store.node_id")})
+        restarted.await_log("transfers its leadership")
+        eventually(lambda: "rows_affected" in other.client.execute([[INSERT, "a"]]).text)
+    finally:
+        s3.process.send_signal(signal.SIGCONT)
+
+
 def test_failed_container_that_returns_does_not_hide_later_writes_of_its_origin(start, documented, home):
     flags = documented(directory(home / "b"))
     old = start(flags)

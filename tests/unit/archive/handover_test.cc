@@ -185,6 +185,12 @@ TEST_F(HandoverTest, OnlyTheOperatorLetsAClusterTakeOverWithoutARestore) {
   EXPECT_FALSE(old.serves());
 }
 
+TEST_F(HandoverTest, MembersThatJoinARecoveredClusterDoNotWaitForTheLostOne) {
+  EXPECT_TRUE(container("a", "1").serves() && container("a", "2").serves());
+  EXPECT_TRUE(Container(bucket_, clock_, {"b", "1", "shop", {"a"}}).serves());
+  EXPECT_TRUE(container("b", "2").serves());
+}
+
 TEST_F(HandoverTest, OnlyTheClusterOfTheLastBackupClaimsAStorageWithoutAnOwner) {
   Container right = container("a");
   Container empty = container("b");
