@@ -25,9 +25,25 @@ using namespace std::chrono_literals;
 constexpr const char* kDirectory = "/data";
 constexpr const char* kStorageFile = "/storage.json";
 
+Bytes request_of(const std::vector<std::string>& statements) {
+  Bytes batch;
+  {
+    command::RequestBuilder request(batch, {});
+    for (const std::string& sql : statements) request.begin_statement(sql);
+  }
+  return batch;
+}
+
+// A queued write may be delivered again after a crash.
+std::vector<std::string> insert_once(const std::string& row) {
+  return {"CREATE TABLE IF NOT EXISTS t(a)",
+          "INSERT INTO t SELECT '" + row + "' EXCEPT SELECT a FROM t"};
+}
+
 }  // namespace
 
 bool Volume::has(const std::string& text, const std::string& folder) {
+  if (std::ranges::count(spool, text) > 0) return true;
   const Result<std::vector<std::string>> names = files.list(folder);
   return names.ok() && std::ranges::any_of(*names, [&](const std::string& name) {
            const std::string path = folder + "/" + name;
@@ -75,9 +91,10 @@ class Container::Node final : private rqlited::Drain::Node {
     const std::string cluster = replica::make_cluster_id();
     if (!had_cluster_) RETURN_IF_ERROR(service_.download(cluster));
     RETURN_IF_ERROR(open_store(cluster));
-    service_.open({*store_, *recorder_, [](bool) {},
-                   [this](const std::string& why) { held_back_ = why; },
-                   [this](const std::string& why) { ended_ = why; }, [] { return false; }});
+    service_.open(
+        {*store_, *recorder_, [](bool) {}, [this](const std::string& why) { held_back_ = why; },
+         [this](const std::string& why) { ended_ = why; }, [this] { return !spool().empty(); }});
+    queue_ = Thread("queue", [this] { keep_delivering(); });
     has_clients_ = true;
     client_ = Thread("client", [this] { keep_writing(); });
     replica::ClusterMember& member = store_->member();
@@ -110,13 +127,8 @@ class Container::Node final : private rqlited::Drain::Node {
 
   // Returns the rows that each statement has changed; none after an error.
   std::vector<std::int64_t> write(const std::vector<std::string>& statements) {
-    Bytes batch;
-    {
-      command::RequestBuilder request(batch, {});
-      for (const std::string& sql : statements) request.begin_statement(sql);
-    }
     const Awaited<Result<replica::Applied>> applied;
-    store_->database().write(std::move(batch), replica::on_outcome(applied.taker()));
+    store_->database().write(request_of(statements), replica::on_outcome(applied.taker()));
     const Result<replica::Applied> outcome = applied.get();
     std::vector<std::int64_t> changed;
     if (!outcome.ok() || !outcome->results.front().ok()) return changed;
@@ -162,11 +174,28 @@ class Container::Node final : private rqlited::Drain::Node {
     while (client_pause_.sleep(any_time(setup.random, 0s, 2 * setup.writes_apart))) {
       if (!takes_writes()) continue;
       const std::string row = fmt::format("(row {} of {})", ++container_.rows_, container_.id());
-      if (!write({"CREATE TABLE IF NOT EXISTS t(a)", "INSERT INTO t VALUES('" + row + "')"})
-               .empty())
-        setup.on_acknowledged(container_, row);
+      if (setup.random.chance(0.4)) {
+        queue_pause_.change([&] { spool().push_back(row); });
+      } else if (write(insert_once(row)).empty()) {
+        continue;
+      }
+      setup.on_acknowledged(container_, row);
     }
   }
+
+  // As the write queue: also what an earlier start has left, and while the node refuses clients.
+  void keep_delivering() {
+    while (queue_pause_.wait([this] { return !spool().empty(); }, TimePoint::max()) &&
+           queue_pause_.sleep(any_time(container_.setup_.random, 0s, 1s))) {
+      const std::uint64_t number = ++container_.volume().batches;
+      const command::StreamPlace place{store_->member().raft_id().value(), number, number};
+      const Awaited<Status> done;
+      store_->database().write(request_of(insert_once(spool().front())), place,
+                               replica::on_done(done.taker()));
+      if (done.get().ok()) spool().erase(spool().begin());
+    }
+  }
+  std::vector<std::string>& spool() { return container_.volume().spool; }
 
   bool leads() override { return store_->member().is_leader(); }
   bool has_leader() override { return store_->member().has_leader(); }
@@ -176,13 +205,16 @@ class Container::Node final : private rqlited::Drain::Node {
   bool has_other_voters() override { return false; }
   rqlited::Drain::Queued drain_queue(Nanos /*timeout*/) override {
     store_->begin_stop();
-    return rqlited::Drain::Queued::kStored;
-  }
-  void drain_clients(Nanos /*timeout*/) override {
     client_pause_.stop();
     client_.join();
     has_clients_ = false;
+    for (int looks = 0; !spool().empty() && looks < 100; looks++) scheduler::sleep(100ms);
+    queue_pause_.stop();
+    queue_.join();
+    using enum rqlited::Drain::Queued;
+    return spool().empty() ? kStored : kSpooled;
   }
+  void drain_clients(Nanos /*timeout*/) override {}
   bool leave() override { return true; }
   void transfer_leadership() override {}
 
@@ -200,7 +232,9 @@ class Container::Node final : private rqlited::Drain::Node {
   std::string held_back_;
   std::string ended_;
   Pause client_pause_{clock_};
+  Pause queue_pause_{clock_};
   Thread history_;
+  Thread queue_;
   Thread client_;
 };
 

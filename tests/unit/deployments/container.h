@@ -16,8 +16,10 @@ namespace rqlite::deployments {
 // A container's files, which a later one may get.
 struct Volume {
   SimFileSystem files;
+  std::vector<std::string> spool;  // the rows of queued writes
+  std::uint64_t batches = 0;
 
-  // Whether any file has this text.
+  // Whether the spool or any file has this text.
   [[nodiscard]] bool has(const std::string& text, const std::string& folder = "/data");
 };
 

@@ -15,9 +15,7 @@ void fail(const std::string& why) {
 }
 
 void Ledger::on_log(std::string_view line) {
-  const auto says = [&](std::string_view text) { return line.find(text) != std::string::npos; };
-  has_warned_of_fork_ |= says("WARNING: two clusters have written at the same time");
-  if (!says("WARNING: the cluster before has not handed over")) return;
+  if (line.find("WARNING: the cluster before has not handed over") == std::string::npos) return;
   for (Container& each : containers_) {
     const bool was_disturbed =
         each.life() == Container::Life::kPaused ||
@@ -29,7 +27,6 @@ void Ledger::on_log(std::string_view line) {
 void Ledger::on_acknowledged(Container& container, const std::string& row) {
   log("client", "stored {}", row);
   writes_.emplace(row, Write{&container.volume()});
-  has_hidden_writes_ |= hidden_.contains(&container);
   for (Container& other : containers_) {
     // One that has seen the handover has no excuse for later.
     if (other.life() == Container::Life::kRunning && &other != &container &&
@@ -53,8 +50,7 @@ void Ledger::check_restore(Container& last) {
   for (const auto& [row, write] : writes_) rows.push_back(row);
   for (const std::string& row : last.lacks(rows)) {
     const Write& write = writes_.at(row);
-    if (write.is_promised && !(has_hidden_writes_ && has_warned_of_fork_))
-      fail(row + " is lost, although its container has exited with status 0");
+    if (write.is_promised) fail(row + " is lost, although its container has exited with status 0");
     if (!write.volume->has(row)) fail(row + " is lost, and its container has deleted it");
   }
 }

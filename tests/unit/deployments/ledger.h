@@ -18,8 +18,7 @@ namespace rqlite::deployments {
 //
 // - Two containers take writes at once only if faults have hidden a new cluster's start from one of
 //   them. The new cluster then warns.
-// - The last restore has all writes of a volume whose container has exited with status 0. Only a
-//   hidden container's later writes may displace them, and a restore then warns.
+// - The last restore has all writes of a volume whose container has exited with status 0.
 // - A write that the last restore lacks is still on its volume.
 class Ledger {
  public:
@@ -40,8 +39,6 @@ class Ledger {
   std::deque<Container>& containers_;
   std::map<std::string, Write> writes_;
   std::set<const Container*> hidden_;
-  bool has_hidden_writes_ = false;
-  bool has_warned_of_fork_ = false;
 };
 
 }  // namespace rqlite::deployments
