@@ -77,6 +77,7 @@ Status Handover::claim() {
   RETURN_IF_ERROR(remove_own(*entries));
   RETURN_IF_ERROR(remove_outdated(*entries));
   has_missed_ = false;
+  missed_at_ = INT64_MAX;
   has_served_ = true;
   state_ = State::kServing;
   node_.admit_writes();
@@ -109,9 +110,11 @@ Result<std::string> Handover::other_owner() {
 Result<Handover::Entries> Handover::list() {
   Result<Entries> entries = folder_.list();
   if (!entries.ok()) return entries;
-  has_missed_ |= std::ranges::any_of(*entries, [this](const HandoverFolder::Entry& each) {
-    return each.kind == kMissed && each.is_of(names_);
-  });
+  for (const HandoverFolder::Entry& each : *entries) {
+    if (each.kind != kMissed || each.cluster != names_.cluster) continue;
+    has_missed_ |= each.is_of(names_);
+    missed_at_ = std::min(missed_at_, each.missed_at);
+  }
   // Release 0.7.0 removes the marker, but leaves no note.
   if (!marker_.empty() &&
       std::ranges::count(*entries, marker_, &HandoverFolder::Entry::name) == 0) {
@@ -294,7 +297,9 @@ Result<bool> Handover::has_forked() {
   const Result<std::vector<Link>> links = read_links(bucket_);
   if (!links.ok()) return links.error();
   const auto own_link = std::ranges::find(*links, names_.cluster, &Link::cluster);
-  const std::int64_t since = own_link == links->end() ? 0 : own_link->unchanged_until;
+  // The next cluster may have written before this one's first change.
+  const std::int64_t since =
+      own_link == links->end() ? 0 : std::min(own_link->unchanged_until, missed_at_);
   const Result<std::vector<Branch>> branches = find_branches(bucket_, kLinksChecked);
   if (!branches.ok()) return branches.error();
   bool is_open = false;

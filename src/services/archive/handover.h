@@ -114,7 +114,7 @@ class Handover {
   Status decide_resume();
   Result<Standing> standing();
   // Whether this cluster has writes that no other continues, and so has one that wrote after this
-  // cluster's restore. An earlier fork does not count.
+  // cluster's first change or missed handover. An earlier fork does not count.
   Result<bool> has_forked();
   void begin_handing_over(const std::string& why);
   // Logs a reason that is new, and gives it to clients.
@@ -132,6 +132,7 @@ class Handover {
   bool is_named_ = false;  // as the owner, when that was last read
   bool has_served_ = false;
   bool has_missed_ = false;
+  std::int64_t missed_at_ = INT64_MAX;  // of the first note for this cluster
   Resume resume_ = Resume::kNot;
   std::string owners_heartbeats_;
   std::optional<TimePoint> quiet_since_;
