@@ -103,11 +103,18 @@ def disk_fills(fleet, disks):
     def is_full():
         return fleet.status(fleet.leader(), "store.disk_full") is True
 
+    def send_more():
+        """It waits for the queues, or they could accept more rows than the job will make room for."""
+        for node in fleet.nodes:
+            with closing(node.new_client(TIMEOUT)) as client:
+                client.send("POST", "/db/execute?queue&wait&timeout=1s", [], fleet.owner)
+        return device.send(device.measure(1000))
+
     ballasts = [Ballast(each) for each in disks]
     with fleet.traffic(bystanders(fleet), may_fail=True):
         for each in ballasts:
             each.fill(leave=17 * MEBI)
-        eventually(lambda: not device.send(device.measure(1000)) or is_full(), 3 * TIMEOUT, every=0)
+        eventually(lambda: not send_more() or is_full(), 3 * TIMEOUT, every=0)
         eventually(is_full, TIMEOUT)
         assert "RqliteDiskFull" in alerts(fleet.home, [scrape(fleet)])
         fleet.enter(blocks("The disk fills")[0])
