@@ -182,7 +182,7 @@ Container& Deployment::end_outage() {
   }
 }
 
-// Does what a container's /readyz says.
+// Does what a container's /readyz says, and then the next step of the manual.
 void Deployment::follow_runbook() {
   for (Container* each : alive()) {
     const std::string why = each->refusal();
@@ -192,7 +192,14 @@ void Deployment::follow_runbook() {
     std::string_view rest = std::string_view(why).substr(why.find(before) + before.size());
     return bucket_.remove(std::string(take_until(rest, ' ')));
   }
-  start_empty();
+  const auto is_new = [](const Container* each) { return each->refusal().empty(); };
+  if (std::ranges::none_of(alive(), is_new)) {
+    start_empty();
+    return;
+  }
+  for (Container* each : alive()) {
+    if (!is_new(each)) stop(*each);
+  }
 }
 
 Container* Deployment::await_writer(Nanos time) {
