@@ -162,7 +162,7 @@ def test_restarted_container_takes_no_writes_until_it_reaches_the_storage(start,
     assert node.stop() == 0
     s3.process.send_signal(signal.SIGSTOP)
     node.launch()
-    node.await_log("is now Leader")
+    node.await_log("node HTTP API available")
     for reply in (node.client.execute([[INSERT, "a"]]), node.client.queue([[INSERT, "a"]])):
         assert reply.status == 503 and "until the storage of its backups" in reply.text
     assert node.client.rows(SELECT) == []

@@ -60,8 +60,8 @@ def test_new_raft_address_needs_join(trio):
     never(lambda: third.leader_address() or third.client.send("GET", "/readyz").status != 503, 1.5)
     assert shown(trio[0])["3"]["addr"] == old
     trio[0].client.must([INSERT, 1])
-    eventually(lambda: f"this node is at {third.raft_address}, and they know it at {old}: start it "
-               "again with -join" in third.log())
+    eventually(lambda: f"this node is at {third.raft_address}, and they know it at {old}. "
+               "-join tells them" in third.log())
 
 
 def test_single_node_may_change_its_address(make_member):
