@@ -61,12 +61,14 @@ void LetterSummary::remove(const LetterSummary& part) {
     for (const auto& [user, count] : users) {
       Count& sum = sums[user];
       sum.rows -= count.rows;
-      if ((sum.letters -= count.letters) == 0) sums.erase(user);
+      sum.letters -= count.letters;
+      if (sum.letters == 0) sums.erase(user);
     }
     if (sums.empty()) counts_.erase(cause);
   }
   for (const auto& [user, bytes] : part.bytes_by_user_) {
-    if ((bytes_by_user_[user] -= bytes) == 0) bytes_by_user_.erase(user);
+    bytes_by_user_[user] -= bytes;
+    if (bytes_by_user_[user] == 0) bytes_by_user_.erase(user);
   }
   bytes_ -= part.bytes_;
 }
