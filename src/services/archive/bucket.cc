@@ -117,7 +117,26 @@ Result<Bucket::Inventory> Bucket::inventory_of(std::vector<std::string> backups,
   const auto age = [](const Object& base) { return std::pair(base.stamp, base.last); };
   std::ranges::sort(found.bases, {}, age);
   std::ranges::sort(found.orphans, {}, age);
+  RETURN_IF_ERROR(drop_losers(found.bases));
   return found;
+}
+
+Status Bucket::drop_losers(std::vector<Object>& bases) const {
+  if (bases.empty()) return {};
+  const Result<std::vector<Pointer>> all =
+      pointers(WallTime(std::chrono::seconds(bases.front().stamp)));
+  if (!all.ok()) return all.error();
+  for (std::size_t i = 1; i < all->size(); i++) {
+    const std::string& backup = (*all)[i].backup;
+    if (backup != (*all)[i - 1].backup) continue;
+    const Result<std::optional<backup::Stored>> stored = storage_.find(backup);
+    if (!stored.ok()) return stored.error();
+    if (!*stored || (*stored)->version.cluster.empty()) continue;
+    std::erase_if(bases, [&](const Object& base) {
+      return backup_of(base) == backup && base.cluster != (*stored)->version.cluster;
+    });
+  }
+  return {};
 }
 
 Result<bool> Bucket::is_empty() const {

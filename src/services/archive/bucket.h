@@ -77,6 +77,9 @@ class Bucket {
   // Empty `clusters`: all.
   [[nodiscard]] Result<Inventory> inventory_of(std::vector<std::string> backups,
                                                std::vector<std::string> clusters) const;
+  // Two clusters may begin a backup in the same second. Both store a base, but only one the backup.
+  // `bases` are in the order of their backups.
+  Status drop_losers(std::vector<Object>& bases) const;
   [[nodiscard]] Result<std::vector<Object>> list(const std::string& cluster,
                                                  const backup::NameRange& range) const;
 

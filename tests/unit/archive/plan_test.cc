@@ -90,7 +90,7 @@ TEST_F(PlanTest, ListsNoFolderOfEarlierClustersUnlessPointersAreMissing) {
   }
   storage_.listed_folders = 0;
   EXPECT_EQ(restored(), "19a");
-  EXPECT_EQ(storage_.listed_folders, 4);
+  EXPECT_EQ(storage_.listed_folders, 5);
   storage_.objects.erase(bucket_.pointers({})->back().path);
   EXPECT_EQ(restored(), "19a");
 }
@@ -104,6 +104,17 @@ TEST_F(PlanTest, ClusterThatDiesDuringItsFirstBackupLeavesTheOneBefore) {
     archive("x");
   }
   EXPECT_EQ(restored(), "Ab");
+}
+
+TEST_F(PlanTest, BaseOfAClusterThatLostTheRaceForANameIsIgnored) {
+  Object loser = back_up("A");
+  archive("b");
+  loser.cluster = "d";
+  loser.last += 100;
+  ASSERT_TRUE(bucket_.put_pointer(loser).ok());
+  ASSERT_TRUE(bucket_.put(loser, "its base").ok());
+  EXPECT_EQ(restored(), "Ab");
+  EXPECT_TRUE(bucket_.inventory("d")->bases.empty());
 }
 
 TEST_F(PlanTest, AnyBackupOrWriteMeansThatTheBucketIsNotEmpty) {
