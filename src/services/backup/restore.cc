@@ -47,6 +47,20 @@ void warn_of_newer(Storage& storage, const std::string& name) {
   }
 }
 
+// A temporary error if another cluster has stored `last` during the download of `name`. The new
+// cluster would claim to continue that backup, and lack its writes.
+Status check_is_current(const RestoreConfig& config, Storage& storage, const std::string& name,
+                        const Stored& last, const Choose& choose) {
+  const std::optional<WallTime> stamp = stamp_in(name, name_of(config.place));
+  if (!stamp || *stamp == last.stamp) return {};
+  const Result<std::optional<Stored>> chosen = storage.find(name);
+  if (!chosen.ok()) return chosen.error();
+  if (*chosen && (*chosen)->version.cluster == last.version.cluster) return {};
+  const Result<std::string> again = choose(config, storage);
+  if (!again.ok() || *again == name) return again.status();
+  return {Code::kUnavailable, "another cluster has stored a backup meanwhile"};
+}
+
 Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
                                  const GetIdentities& identities, FileSystem& files,
                                  const std::string& path, const Clock& clock, TimePoint deadline,
@@ -69,8 +83,9 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
   // A cluster that does not know its origin may never store a backup there.
   if (!last.ok() && is_temporary(last.error())) return last.error();
-  const bool is_known = last.ok() && *last;
-  return Downloaded{*bytes, is_known ? std::optional(origin_of(**last)) : std::nullopt};
+  if (!last.ok() || !*last) return Downloaded{*bytes, std::nullopt};
+  RETURN_IF_ERROR(check_is_current(config, storage, *name, **last, choose));
+  return Downloaded{*bytes, origin_of(**last)};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -40,6 +41,7 @@ class FakeObjects final : public Storage {
   }
   Status get(const std::string& name, const OnPiece& take, std::chrono::nanoseconds) override {
     if (!objects.contains(name)) return {Code::kFailed, "not found"};
+    on_get();
     for (const char c : objects[name]) {
       RETURN_IF_ERROR(take({&c, 1}));
       if (failures > 0) return failures--, Status(Code::kUnavailable, "the server answered 503");
@@ -51,6 +53,7 @@ class FakeObjects final : public Storage {
   std::map<std::string, Stored> descriptions;  // by default, the index is the size
   int failures = 0;     // how many more downloads break off after the first byte
   Status list_failure;  // of the next list()
+  std::function<void()> on_get = [] {};
 };
 
 class RestoreTest : public ::testing::Test {
@@ -107,6 +110,16 @@ TEST_F(RestoreTest, ChoosesByTime) {
   EXPECT_EQ(fetch(parse_time("2025-01-01T12:00:00Z")),
             "there is no backup with a time stamp up to 2025-01-01T12:00:00Z");
   EXPECT_EQ(fetch(), "not found");
+}
+
+TEST_F(RestoreTest, BeginsAgainIfAnotherClusterStoresABackupMeanwhile) {
+  storage_.objects = {{"20260101000000_db", "first"}};
+  storage_.on_get = [this] { storage_.objects["20260102000000_db"] = "second"; };
+  EXPECT_EQ(fetch({}, true), "first") << "a slow download must end, although its cluster goes on";
+  storage_.descriptions["20260103000000_db"].version = {1, "d"};
+  storage_.on_get = [this] { storage_.objects["20260103000000_db"] = "third"; };
+  EXPECT_EQ(fetch({}, true), "third");
+  EXPECT_EQ(fetch(parse_time("2026-01-01T12:00:00Z")), "first");
 }
 
 TEST_F(RestoreTest, WaitsUntilItCanSeeTheBackups) {
