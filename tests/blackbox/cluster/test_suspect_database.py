@@ -77,7 +77,7 @@ def test_suspicion_outlasts_a_restart(stopped):
     await_right_rows(nodes)
 
 
-@pytest.mark.parametrize("history", ["0", "7d"])
+@pytest.mark.parametrize("history", [pytest.param("0", marks=pytest.mark.quick), "7d"])
 def test_cluster_starts_from_copies_of_all_its_directories(stopped, history):
     nodes = stopped("-history", history)
     for node in nodes:
@@ -86,7 +86,8 @@ def test_cluster_starts_from_copies_of_all_its_directories(stopped, history):
     await_right_rows(nodes)
     for text in "was written to after", "compares the databases of all members":
         assert any(text in node.log() for node in nodes) == (history == "0")
-    assert not any("fetching the snapshot" in node.log() for node in nodes)
+    for text in "fetching the snapshot", "the leader's own database may differ":
+        assert not any(text in node.log() for node in nodes)
 
 
 @pytest.mark.parametrize("others_are_copies", [False, True])

@@ -169,6 +169,13 @@ class Container::Node final : private rqlited::Drain::Node {
     return {};
   }
 
+  // SQL takes no simulated time, so this stands in for a slow statement.
+  void occupy_writer(Nanos time) {
+    store_->database().on_writer([time](const Result<execution::Writer*>& writer) {
+      if (writer.ok()) scheduler::sleep(time);
+    });
+  }
+
   void keep_writing() {
     const Setup& setup = container_.setup_;
     while (client_pause_.sleep(any_time(setup.random, 0s, 2 * setup.writes_apart))) {
@@ -176,8 +183,9 @@ class Container::Node final : private rqlited::Drain::Node {
       const std::string row = fmt::format("(row {} of {})", ++container_.rows_, container_.id());
       if (setup.random.chance(0.4)) {
         queue_pause_.change([&] { spool().push_back(row); });
-      } else if (write(insert_once(row)).empty()) {
-        continue;
+      } else {
+        if (setup.random.chance(0.2)) occupy_writer(any_time(setup.random, 0s, 4s));
+        if (write(insert_once(row)).empty()) continue;
       }
       setup.on_acknowledged(container_, row);
     }

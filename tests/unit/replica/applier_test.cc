@@ -122,6 +122,7 @@ TEST_F(ApplierTest, ClientThatHearsOfAFullDiskMayWriteAgainAtOnce) {
   (void)applier_->work();
   EXPECT_EQ(told_.size(), 2U);
   EXPECT_EQ(member_.machine().now().index, raft::Index(4));
+  EXPECT_EQ(member_.writer().connection().last_insert_rowid(), 2) << "both rows are stored";
 }
 
 TEST_F(ApplierTest, SnapshotReplacesEntriesThatWaitForDiskSpace) {

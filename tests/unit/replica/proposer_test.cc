@@ -38,7 +38,8 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
     status.role = raft::Role::kLeader;
     view_.core_changed(status);
     Proposer::Log& own = *this;
-    proposer_.emplace(own, view_, nullptr, node_.clock(), false);
+    proposer_.emplace(
+        own, view_, [this](std::string_view) { return limit_in_file_; }, node_.clock(), false);
   }
 
   // Its outcome goes to `told_`: "ok" or an error for each request.
@@ -87,6 +88,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   MachineOnDisk node_{files_, {.changes = &changes_}};
   ClusterView view_{node_.clock()};
   Resources resources_;
+  Nanos limit_in_file_{0};  // of each user
   Status stalled_;
   Told told_;
   std::optional<Proposer> proposer_;
@@ -127,15 +129,19 @@ TEST_F(ProposerTest, SqlThatWasLongIsOpenedAtOnce) {
   EXPECT_EQ(told_, Told(4, "ok"));
 }
 
-TEST_F(ProposerTest, WriteKeepsTheTimeLimitOfAUserThatNoFileKnows) {
+TEST_F(ProposerTest, WriteHasTheLowestOfItsTimeLimits) {
   using std::chrono::seconds;
   const Bytes limits = sqlite::UserLimits::encode({});
   Bytes batch;
-  command::RequestBuilder(batch, {}).set_user({"gone", limits, seconds(3)});
+  command::RequestBuilder(batch, {}).set_user({"sensor", limits, seconds(3)});
   const command::UserView user = command::RequestReader(command::first_request(batch)).user();
   EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(3));
   EXPECT_EQ(proposer_->time_limit_of(user, seconds(9)), seconds(3));
   EXPECT_EQ(proposer_->time_limit_of(user, seconds(1)), seconds(1));
+  limit_in_file_ = seconds(5);
+  EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(3));
+  limit_in_file_ = seconds(2);
+  EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(2));
 }
 
 TEST_F(ProposerTest, OneLongRunOpensOnlyOneShortOne) {
