@@ -29,8 +29,8 @@ sqlite::Error describe(sqlite::Connection& connection, BytesView sql, QuerySink&
   if (!error.ok()) return error;
   sink.columns({"part", "name", "type"}, {"integer", "text", "text"});
   if (!statement.has_value()) return {};
-  for (int i = 1; i <= statement.parameter_count(); i++) {
-    pass_part(sink, DescribedPart::kParameter, statement.parameter_name(i));
+  for (const std::string_view name : statement.parameter_names()) {
+    pass_part(sink, DescribedPart::kParameter, name);
   }
   for (int i = 0; i < statement.column_count(); i++) {
     pass_part(sink, DescribedPart::kColumn, statement.column_name(i), statement.declared_type(i));

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/command/command.h"
+#include "storage/execution/binder.h"
 #include "storage/execution/description.h"
 #include "storage/execution/request_rules.h"
 #include "storage/execution/slowest_statements.h"
@@ -257,7 +258,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
     too_long_ = must_be_short_ && sql.size() > kShortBytes;
     return too_long_ ? Error() : describe(connection_, sql, sink);
   }
-  std::size_t used = 0;
+  Binder binder(parameters, flags.native, Binder::Shortage::kTellsRest);
   Error error;
   sqlite::StatementCache::Entry* cached = cache_.find(sql);
   if (must_be_short_) {
@@ -280,8 +281,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       sink.columns({}, {});
       return {};
     }
-    error =
-        bind_parameters(cached->statement, parameters, flags.native, used, Shortage::kTellsRest);
+    error = binder.bind(cached->statement);
     if (error.ok()) error = run_statement(cached->statement, cached->shape.first, flags, sink);
     cached->statement.reset();
     cached->statement.clear_bindings();
@@ -314,7 +314,7 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
       }
       continue;
     }
-    error = bind_parameters(statement, parameters, flags.native, used, Shortage::kTellsRest);
+    error = binder.bind(statement);
     if (error.ok() && (last || runs_all))
       error = run_statement(statement, keyword, flags, sink, last);
     if (last || !error.ok()) return error;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <new>
 #include <utility>
@@ -41,13 +40,6 @@ void tell_of_slow(BytesView sql, std::chrono::nanoseconds took) {
   log("store", "other writes waited {} for a statement: {}",
       format_duration(std::chrono::ceil<std::chrono::milliseconds>(took)),
       one_line(sql, kBytesMax));
-}
-
-// Beyond ASCII, SQLite allows every character in a name.
-bool begins_with_letter(std::string_view name) {
-  const char c = name.front();
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-         (static_cast<unsigned char>(c) >= 0x80);
 }
 
 // The type of a column without a declared one.
@@ -139,93 +131,7 @@ class RowsCollector final : public QuerySink {
   bool lacks_memory_ = false;
 };
 
-Error bind_exactly(Statement& statement, std::span<const Parameter> parameters) {
-  const auto refusal = [](std::string text) {
-    return Error{
-        .fault = Fault::kStatement, .text = std::move(text), .codes = sqlite::kParameterError};
-  };
-  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
-  const auto positional = static_cast<std::size_t>(
-      std::ranges::count_if(parameters, [](const Parameter& each) { return each.name.empty(); }));
-  const bool any_named = positional < parameters.size();
-  if (positional > wanted || (positional < wanted && !any_named)) {
-    return refusal(
-        fmt::format("the statement has {} parameters, and got {} values", wanted, positional));
-  }
-  // The values by name, and whether a parameter has taken them.
-  std::map<BytesView, std::pair<const sqlite::ValueView*, bool>> named;
-  int index = 0;
-  for (const Parameter& each : parameters) {
-    if (!each.name.empty()) {
-      named[each.name] = {&each.value, false};
-    } else if (Error error = statement.bind(++index, each.value); !error.ok()) {
-      return error;
-    }
-  }
-  for (std::size_t i = 1; any_named && i <= wanted; i++) {
-    // Numbers that "?5" passes over have no names, either.
-    const std::string_view name = statement.parameter_name(static_cast<int>(i));
-    if (name.empty()) continue;
-    auto value = named.find(name);
-    if (value == named.end()) value = named.find(name.substr(1));
-    if (value == named.end()) {
-      if (i <= positional) continue;
-      return refusal(fmt::format("no value for the parameter {}", name));
-    }
-    value->second.second = true;
-    if (Error error = statement.bind(static_cast<int>(i), *value->second.first); !error.ok()) {
-      return error;
-    }
-  }
-  for (const auto& [name, value] : named) {
-    if (!value.second) return refusal(fmt::format("the statement has no parameter {}", name));
-  }
-  return {};
-}
-
 }  // namespace
-
-Error bind_parameters(Statement& statement, std::span<const Parameter> parameters, bool is_native,
-                      std::size_t& used, Shortage shortage) {
-  if (is_native) return bind_exactly(statement, parameters);
-  bool any_named = false;
-  for (const Parameter& parameter : parameters) {
-    if (parameter.name.empty()) continue;
-    any_named = true;
-    if (begins_with_letter(parameter.name)) continue;
-    return {Fault::kStatement,
-            fmt::format("name \"{}\" does not begin with a letter", parameter.name)};
-  }
-  const auto wanted = static_cast<std::size_t>(statement.parameter_count());
-  if (wanted == 0) return {};
-  const std::size_t left = parameters.size() - used;
-  if (left < wanted) {
-    const std::size_t got = shortage == Shortage::kTellsAll ? parameters.size() : left;
-    return {Fault::kStatement,
-            fmt::format("not enough args to execute query: want {} got {}", wanted, got)};
-  }
-  for (std::size_t i = 0; i < wanted; i++) {
-    const Parameter& parameter = parameters[used + i];
-    if (!parameter.name.empty()) continue;
-    if (Error error = statement.bind(static_cast<int>(i) + 1, parameter.value); !error.ok()) {
-      return error;
-    }
-  }
-  used += wanted;
-  if (!any_named) return {};
-  // Named values apply to every statement of the text.
-  for (const Parameter& parameter : parameters) {
-    if (parameter.name.empty()) continue;
-    for (std::size_t i = 1; i <= wanted; i++) {
-      const std::string_view name = statement.parameter_name(static_cast<int>(i));
-      if (name.empty() || name.front() == '?' || name.substr(1) != parameter.name) continue;
-      if (Error error = statement.bind(static_cast<int>(i), parameter.value); !error.ok()) {
-        return error;
-      }
-    }
-  }
-  return {};
-}
 
 void describe_columns(const Statement& statement, bool first_row, command::RequestFlags flags,
                       std::vector<std::string>& columns, std::vector<std::string>& types) {
@@ -402,8 +308,8 @@ Error StatementRunner::run_all(BytesView sql, sqlite::StatementCache::Entry* cac
 
 Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
                                   std::span<const Parameter> parameters, StatementResult& result) {
-  std::size_t used = 0;
-  Error error = run_one(cached.statement, cached.shape.first, parameters, used, result);
+  Binder binder(parameters, flags_.native, Binder::Shortage::kTellsAll);
+  Error error = run_one(cached.statement, cached.shape.first, binder, result);
   cached.statement.clear_bindings();
   // SQLite reports this only while it prepares a statement, so keep it with the statement.
   cached.writes_virtual_table |= connection_.authorizer().take_virtual_table_written();
@@ -414,7 +320,7 @@ Error StatementRunner::run_cached(sqlite::StatementCache::Entry& cached,
 Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> parameters,
                                     StatementResult& result) {
   Error error;
-  std::size_t used = 0;
+  Binder binder(parameters, flags_.native, Binder::Shortage::kTellsAll);
   std::string_view rest = sql;
   while (!rest.empty()) {
     const std::string_view before = rest;
@@ -433,7 +339,7 @@ Error StatementRunner::run_uncached(BytesView sql, std::span<const Parameter> pa
       if (rest.size() == before.size() || rest.empty()) break;
       continue;
     }
-    error = run_one(statement, keyword, parameters, used, result);
+    error = run_one(statement, keyword, binder, result);
     if (!error.ok()) return failure();
     was_in_transaction_ = !connection_.is_autocommit();
     if (rest.find_first_not_of(" \t\r\n\f") == std::string_view::npos) break;
@@ -485,10 +391,9 @@ bool StatementRunner::take_virtual_table_written() {
   return std::exchange(virtual_table_written_, false) || uncached;
 }
 
-Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword,
-                               std::span<const Parameter> parameters, std::size_t& used,
+Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword, Binder& binder,
                                StatementResult& result) {
-  Error error = bind_parameters(statement, parameters, flags_.native, used, Shortage::kTellsAll);
+  Error error = binder.bind(statement);
   if (!error.ok() || (options_.skips_copies && keyword == sql::Keyword::kVacuumInto)) return error;
   const bool vacuums = keyword == sql::Keyword::kVacuum || keyword == sql::Keyword::kVacuumInto;
   connection_.meter().begin_statement(keyword == sql::Keyword::kBegin ||

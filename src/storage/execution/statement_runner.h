@@ -11,6 +11,7 @@
 #include "common/sql/shape.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
+#include "storage/execution/binder.h"
 #include "storage/execution/key_spreader.h"
 #include "storage/execution/schema_log.h"
 #include "storage/execution/slow_log.h"
@@ -30,7 +31,7 @@ inline constexpr const char* kLeftOpen =
 // Runs the SQL text of one client statement on the writing connection, and returns what it did.
 //
 // If the text has several SQL statements, they run in order until one fails, and the result is that
-// of the last one. Parameters are bound as by bind_parameters(). In a unified request, a text that
+// of the last one. Parameters are bound by a Binder. In a unified request, a text that
 // begins with a read is a query, and runs as in QueryRunner.
 class StatementRunner {
  public:
@@ -115,8 +116,7 @@ class StatementRunner {
                            command::StatementResult& result);
   sqlite::Error run_uncached(BytesView sql, std::span<const command::Parameter> parameters,
                              command::StatementResult& result);
-  sqlite::Error run_one(sqlite::Statement& statement, sql::Keyword keyword,
-                        std::span<const command::Parameter> parameters, std::size_t& used,
+  sqlite::Error run_one(sqlite::Statement& statement, sql::Keyword keyword, Binder& binder,
                         command::StatementResult& result);
   sqlite::Statement::Step step_vacuum(sqlite::Statement& statement, sql::Keyword keyword,
                                       sqlite::Error& error, command::StatementResult& result);
@@ -154,18 +154,6 @@ class StatementRunner {
 enum class StatementKind { kNone, kRead, kWrite, kReturningWrite };
 StatementKind kind_of_first(sqlite::Connection& connection, sqlite::StatementCache* cache,
                             BytesView sql, sqlite::Error& error);
-
-// Binds a client's values to a statement's parameters: positional ones by index, named ones to
-// :name, @name and $name. `used` is how many values earlier statements of the text took, and grows
-// by those of this one. If there are too few values, the error for a write says how many there are
-// in total, and for a read how many are left.
-//
-// In a native request, each parameter needs one value, and each value a parameter. A name may have
-// its prefix.
-enum class Shortage { kTellsAll, kTellsRest };
-sqlite::Error bind_parameters(sqlite::Statement& statement,
-                              std::span<const command::Parameter> parameters, bool is_native,
-                              std::size_t& used, Shortage shortage);
 
 // Returns the names and types of a result, after the first step. `first_row`: whether there is a
 // row, whose values give the types of columns without a declared one.

@@ -49,9 +49,13 @@ bool Statement::has_failed_midway() const {
 
 int Statement::parameter_count() const { return sqlite3_bind_parameter_count(statement_); }
 
-std::string_view Statement::parameter_name(int index) const {
-  const char* name = sqlite3_bind_parameter_name(statement_, index);
-  return name == nullptr ? std::string_view() : name;
+std::vector<std::string_view> Statement::parameter_names() const {
+  std::vector<std::string_view> names(static_cast<std::size_t>(parameter_count()));
+  const auto note = [](void* all, int index, const char* name) {
+    static_cast<std::string_view*>(all)[index - 1] = name;
+  };
+  if (!names.empty()) rqlite_parameter_names(statement_, note, names.data());
+  return names;
 }
 
 int Statement::try_bind(int index, const ValueView& value) {

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "storage/sqlite/error.h"
@@ -58,10 +59,10 @@ class Statement {
   // Of its program, with those of its triggers. It may differ between members.
   [[nodiscard]] std::size_t memory_bytes() const;
 
-  // The highest parameter index, and the name of a parameter (from 1) with its prefix; empty if it
-  // has no name.
+  // The highest parameter index.
   [[nodiscard]] int parameter_count() const;
-  [[nodiscard]] std::string_view parameter_name(int index) const;
+  // In their order, with their prefixes; empty for a parameter without a name.
+  [[nodiscard]] std::vector<std::string_view> parameter_names() const;
   // Precondition: 1 <= index <= parameter_count(), and the statement is reset. The bytes of `value`
   // must stay valid until the next reset().
   [[nodiscard]] Error bind(int index, const ValueView& value) {

@@ -97,12 +97,12 @@ TEST_F(StatementTest, ErrorInLongStatementIsNamed) {
 TEST_F(StatementTest, KnowsItsParameters) {
   const Statement statement = prepare("SELECT ?, :a, @b, $c, ?7, :a");
   EXPECT_EQ(statement.parameter_count(), 7);
-  EXPECT_EQ(statement.parameter_name(1), "");
-  EXPECT_EQ(statement.parameter_name(2), ":a");
-  EXPECT_EQ(statement.parameter_name(3), "@b");
-  EXPECT_EQ(statement.parameter_name(4), "$c");
-  EXPECT_EQ(statement.parameter_name(5), "");
-  EXPECT_EQ(statement.parameter_name(7), "?7");
+  EXPECT_EQ(statement.parameter_names()[0], "");
+  EXPECT_EQ(statement.parameter_names()[1], ":a");
+  EXPECT_EQ(statement.parameter_names()[2], "@b");
+  EXPECT_EQ(statement.parameter_names()[3], "$c");
+  EXPECT_EQ(statement.parameter_names()[4], "");
+  EXPECT_EQ(statement.parameter_names()[6], "?7");
 }
 
 TEST_F(StatementTest, TellsReadsFromWrites) {

@@ -346,6 +346,13 @@ long long rqlite_new_schema_version(sqlite3_stmt *statement) {
   return -1;
 }
 
+// Visits each parameter that has a name. For all of them, sqlite3_bind_parameter_name() would take quadratic time.
+void rqlite_parameter_names(sqlite3_stmt *statement, void (*visit)(void *, int, const char *), void *visitor) {
+  // Two integers for the list's size, and then for each name its index, the size of its entry, and its text.
+  const VList *list = ((const Vdbe *)statement)->pVList;
+  for (int at = 2; list != 0 && at < list[1]; at += list[at + 1]) visit(visitor, list[at], (const char *)&list[at + 2]);
+}
+
 // Whether the conflict resolution FAIL has ended the statement, which is not reset yet.
 int rqlite_ended_with_fail(sqlite3_stmt *statement) {
   return ((const Vdbe *)statement)->errorAction == OE_Fail;
