@@ -87,7 +87,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   IgnoredChanges changes_;
   MachineOnDisk node_{files_, {.changes = &changes_}};
   ClusterView view_{node_.clock()};
-  Resources resources_;
+  Resources resources_{.first_attempt_steps = 1'000'000};
   Nanos limit_in_file_{0};  // of each user
   Status stalled_;
   Told told_;

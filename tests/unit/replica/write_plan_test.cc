@@ -183,12 +183,12 @@ TEST(WritePlanTest, FirstAttemptIsShort) {
                         std::uint32_t level = command::kSeventhLevel) {
     return plan_write({.level = level}, node, write).header.first_steps;
   };
-  EXPECT_EQ(steps(kAmpleDisk, {100}), 1'006'400U);
-  EXPECT_EQ(steps(kAmpleDisk, {100}, command::kSixthLevel), 25'006'400U);
+  EXPECT_EQ(steps(kAmpleDisk, {100}), 25'006'400U);
+  EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .must_be_short = true}), 1'000'000U);
   EXPECT_EQ(steps(kAmpleDisk, {100}, command::kFifthLevel), 0U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = kMega, .timeout = 10ms}), 100'000U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .timeout = 1s, .user_limit = 10ms}), 100'000U);
-  EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .is_queued = true, .user_limit = 10ms}), 1'006'400U);
+  EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .is_queued = true, .user_limit = 10ms}), 25'006'400U);
   EXPECT_EQ(steps(having(kShortDisk, &Resources::captures_changes), {kMega}), 130 * kMega / 512);
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <chrono>
 
-#include "storage/command/level.h"
-
 namespace rqlite::replica {
 namespace {
 
@@ -32,16 +30,12 @@ std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
   return static_cast<std::uint64_t>(std::min(in_time, 1e18)) + kStepsPerRequestByte * batch_bytes;
 }
 
-std::uint64_t Resources::first_steps(std::uint32_t level, Nanos timeout,
-                                     std::size_t batch_bytes) const {
-  // A long write spends them in vain. At level 6, the same writes are
-  // long whichever release leads.
-  const std::uint64_t least = command::has_strict_first_attempts(level) ? kShortSteps : 25'000'000;
+std::uint64_t Resources::first_steps(Nanos timeout, std::size_t batch_bytes) const {
   // Steps that read from the disk are so much slower than quick ones.
   constexpr int kSlowness = 16;
   // One step deletes up to 128 bytes. Their JSON may be twice as large, and is written twice.
   constexpr std::uint64_t kCapturedBytesPerStep = 512;
-  std::uint64_t steps = least + kStepsPerRequestByte * batch_bytes;
+  std::uint64_t steps = first_attempt_steps + kStepsPerRequestByte * batch_bytes;
   if (captures_changes && is_short_of_space(batch_bytes))
     steps = std::clamp<std::uint64_t>(free_bytes / kCapturedBytesPerStep, 1, steps);
   if (timeout <= Nanos(0)) return steps;

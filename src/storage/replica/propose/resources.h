@@ -20,6 +20,7 @@ constexpr std::uint64_t least_disk_budget(std::size_t batch_bytes) {
 // What a node has for applying writes. The leader derives the budget of each entry from its own.
 struct Resources {
   static constexpr std::chrono::milliseconds kMeasureEvery{100};
+  // For WriteOptions::must_be_short.
   static constexpr std::uint64_t kShortSteps = 1'000'000;  // they take 4 to 20 ms
 
   Nanos write_timeout{0};  // 0: no limit
@@ -36,6 +37,9 @@ struct Resources {
   std::uint64_t free_page_bytes = 0;
   std::uint64_t surplus_bytes = 0;  // by which a checkpoint would shrink the main file
   bool captures_changes = false;
+  // A long write spends them in vain. With fewer, ordinary writes would share no entry and no
+  // commit.
+  std::uint64_t first_attempt_steps = 25'000'000;
   bool is_majority_full = false;  // the leader's entries need a member whose disk is full
 
   // The budget of each request in a batch of `batch_bytes`.
@@ -43,8 +47,7 @@ struct Resources {
   // The steps that a request of such a batch can make in `time`, if they are quick.
   [[nodiscard]] std::uint64_t steps_for(Nanos time, std::size_t batch_bytes) const;
   // See command::Header::first_steps. They end well before `timeout`; 0: there is none.
-  [[nodiscard]] std::uint64_t first_steps(std::uint32_t level, Nanos timeout,
-                                          std::size_t batch_bytes) const;
+  [[nodiscard]] std::uint64_t first_steps(Nanos timeout, std::size_t batch_bytes) const;
 
   // Whether a request that writes all pages again might not fit. Its budget then estimates them.
   [[nodiscard]] bool is_short_of_space(std::size_t batch_bytes = 0) const;

@@ -77,7 +77,7 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   const bool is_short = resources.is_short_of_space(write.bytes);
   // The requests of a queue's batch may have different users.
   const std::uint64_t first_steps =
-      resources.first_steps(header.level, write.is_queued ? Nanos(0) : time_limit, write.bytes);
+      resources.first_steps(write.is_queued ? Nanos(0) : time_limit, write.bytes);
   if (!must_open(resources, write)) {
     plan.header.is_tentative = is_short;
     plan.header.first_steps =
