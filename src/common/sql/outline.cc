@@ -1,6 +1,7 @@
 #include "common/sql/outline.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 #include "common/base/text.h"
@@ -72,6 +73,19 @@ ParameterNumbers parameters_of(std::string_view statement) {
     }
   }
   return numbers;
+}
+
+std::size_t hash_without_literals(std::string_view sql, std::size_t tokens_max) {
+  std::size_t hash = 0;
+  Scanner scanner(sql);
+  for (std::string_view token = scanner.next(); !token.empty(); token = scanner.next()) {
+    const char first = token.front();
+    // The sign and the point of a number are tokens of their own.
+    if (first == '\'' || first == '-' || first == '.' || (first >= '0' && first <= '9')) continue;
+    hash = 31 * hash + std::hash<std::string_view>()(token);
+    if (--tokens_max == 0) break;
+  }
+  return hash;
 }
 
 bool begins_immediately(std::string_view statement) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 namespace rqlite::sql {
@@ -30,6 +31,9 @@ struct ParameterNumbers {
   friend bool operator==(const ParameterNumbers&, const ParameterNumbers&) = default;
 };
 ParameterNumbers parameters_of(std::string_view statement);
+
+// A hash of the first tokens of `sql`, in which all numbers and strings are alike.
+std::size_t hash_without_literals(std::string_view sql, std::size_t tokens_max = SIZE_MAX);
 
 // Whether a BEGIN is IMMEDIATE or EXCLUSIVE.
 bool begins_immediately(std::string_view statement);

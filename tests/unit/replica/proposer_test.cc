@@ -124,7 +124,7 @@ TEST_F(ProposerTest, SqlThatWasLongIsOpenedAtOnce) {
   write(kShortInsert);
   write(kLongInsert);
   EXPECT_EQ(finish(), "write open keep ");
-  write(kLongInsert);
+  write("INSERT INTO t SELECT max(value) FROM generate_series(2, 210000)");
   EXPECT_EQ(finish(), "open keep ");
   EXPECT_EQ(told_, Told(4, "ok"));
 }

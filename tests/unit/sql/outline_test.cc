@@ -38,6 +38,13 @@ TEST(OutlineTest, ParametersAreNumberedAsBySqlite) {
   EXPECT_EQ(parameters_of("SELECT ?5, ? 1"), (ParameterNumbers{6, 6}));
 }
 
+TEST(OutlineTest, HashIgnoresOnlyLiteralsAndBlanks) {
+  const std::size_t hash = hash_without_literals("DELETE FROM t1 WHERE at < 5 AND host = 'a'");
+  EXPECT_EQ(hash, hash_without_literals("DELETE FROM t1 WHERE at<-2.5 AND host = 'b''c' -- d"));
+  EXPECT_NE(hash, hash_without_literals("DELETE FROM t2 WHERE at < 5 AND host = 'a'"));
+  EXPECT_NE(hash, hash_without_literals("DELETE FROM t1 WHERE at = 5 AND host = 'a'"));
+}
+
 TEST(OutlineTest, ImmediateAndExclusiveBeginAtOnce) {
   EXPECT_TRUE(begins_immediately("begin /**/ Immediate;"));
   EXPECT_TRUE(begins_immediately("BEGIN EXCLUSIVE TRANSACTION"));

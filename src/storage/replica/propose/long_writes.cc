@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/sql/outline.h"
 #include "storage/command/request.h"
 
 namespace rqlite::replica {
@@ -15,11 +16,14 @@ constexpr const char* kGivenUp = "the write was interrupted: nothing is stored";
 
 constexpr std::size_t kLongSqlMax = 64;
 
-// Without its parameters.
+// Without its values. Only of its beginning, because most writes are hashed in vain.
 std::size_t hash_of_sql(BytesView request) {
+  constexpr int kTextsMax = 8;
+  constexpr std::size_t kTokensMax = 100;
   std::size_t hash = 0;
-  for (command::RequestReader reader(request); reader.next_text();)
-    hash = 31 * hash + std::hash<BytesView>()(reader.sql());
+  command::RequestReader reader(request);
+  for (int texts = 0; texts < kTextsMax && reader.next_text(); texts++)
+    hash = 31 * hash + sql::hash_without_literals(reader.sql(), kTokensMax);
   return hash;
 }
 

@@ -53,8 +53,8 @@ class LongWrites {
 
   // Proposes the only request of `write` as an open entry: at once with a `hold`, else in its turn.
   void open(DeferredWrite write, WritePlan plan, WriteGate::Hold hold = nullptr) EXCLUDES(mutex_);
-  // Whether a request with the same SQL was long when it last ran. Says so once for each such run,
-  // so that a rare long run does not open thousands of short ones.
+  // Whether a request with the same SQL, apart from its values, was long when it last ran. Says so
+  // once for each such run, so that a rare long run does not open thousands of short ones.
   bool was_long(BytesView request) EXCLUDES(mutex_);
 
   // `index` is 0 until the request runs.
