@@ -89,7 +89,13 @@ void Deployment::take_random_step() {
     if (step < 2) return bring_back();
     if (has_bad_links_ && !living.empty() && random_.chance(0.25))
       cut_off(*any_of(random_, living));
-    start_empty();
+    Container& successor = start_empty();
+    if (has_bad_links_ && !living.empty() && random_.chance(0.3)) {
+      // It goes on writing, but looks dead to the container that it has replaced.
+      scheduler::sleep(any_time(random_, 0s, 6s));
+      cut_off(successor);
+      scheduler::sleep(any_time(random_, 0s, 30s));
+    }
     return;
   }
   // A rollback ends the newest container, and a good deployment the oldest.
@@ -141,7 +147,7 @@ void Deployment::disturb(Container& container) {
       link.fault ? std::to_string(static_cast<int>(*link.fault)) : "any");
 }
 
-// For long enough to hide a new cluster's start.
+// For long enough to hide a new cluster's start, and to count as silent.
 void Deployment::cut_off(Container& container) {
   was_disturbed_ = true;
   Link& link = container.link();

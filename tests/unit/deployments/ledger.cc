@@ -15,6 +15,11 @@ void fail(const std::string& why) {
 }
 
 void Ledger::on_log(std::string_view line) {
+  // One that has handed over has no excuse for later.
+  if (line.find("all writes of this node are archived") != std::string::npos) {
+    std::erase_if(hidden_,
+                  [](const Container* each) { return each->id() == scheduler::current_group(); });
+  }
   if (line.find("WARNING: the cluster before has not handed over") == std::string::npos) return;
   for (Container& each : containers_) {
     const bool was_disturbed =
@@ -28,11 +33,6 @@ void Ledger::on_acknowledged(Container& container, const std::string& row) {
   log("client", "stored {}", row);
   writes_.emplace(row, Write{&container.volume()});
   for (Container& other : containers_) {
-    // One that has seen the handover has no excuse for later.
-    if (other.life() == Container::Life::kRunning && &other != &container &&
-        other.refusal().find("has taken over") != std::string::npos) {
-      hidden_.erase(&other);
-    }
     if (&other == &container || !other.takes_writes()) continue;
     if (!hidden_.contains(&container) && !hidden_.contains(&other))
       fail(fmt::format("containers {} and {} both take writes", container.id(), other.id()));
