@@ -177,21 +177,34 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
 }
 
 Status GroupApply::run_as_members_do(const command::Header& header, BytesView request) {
-  using Outcome = RequestRunner::Outcome;
-  const bool is_timed = options_.purpose == Purpose::kTiming;
-  if (is_timed || may_share_transaction(header, request)) {
-    sqlite::Connection& connection = writer_.connection();
-    RETURN_IF_ERROR(sqlite::status_of(connection.execute_prepared("BEGIN"), "apply"));
-    const Outcome outcome = runner_.run_in_group(request, ahead_->result);
-    if (outcome == Outcome::kTrouble) return runner_.trouble();
-    // Alone, it would exceed its budget again.
-    if (connection.meter().exceeded() != sqlite::Meter::Limit::kNone) return {};
-    if (outcome == Outcome::kDone)
-      return is_timed ? Status() : sqlite::status_of(connection.write_out(), "apply");
+  const bool shares = options_.group_max > 0 && may_share_transaction(header, request);
+  if (shares || options_.purpose == Purpose::kTiming) {
+    if (const std::optional<Status> end = run_in_transaction(header, request)) return *end;
     ahead_->result = {};
+    runner_.abandon();
     RETURN_IF_ERROR(writer_.put_back(ahead_->mark));
   }
   return runner_.run_alone(request, ahead_->result);
+}
+
+std::optional<Status> GroupApply::run_in_transaction(const command::Header& header,
+                                                     BytesView request) {
+  using Limit = sqlite::Meter::Limit;
+  using Outcome = RequestRunner::Outcome;
+  sqlite::Connection& connection = writer_.connection();
+  RETURN_IF_ERROR(sqlite::status_of(connection.execute_prepared("BEGIN"), "apply"));
+  const Outcome outcome = runner_.run_in_group(request, ahead_->result);
+  if (outcome == Outcome::kTrouble) {
+    // Alone, its statements need no journal.
+    if (header.is_open && runner_.trouble().code() == Code::kDiskFull) return std::nullopt;
+    return runner_.trouble();
+  }
+  // Alone, it would exceed its budget again. Only an open entry may then keep its first statements.
+  const Limit exceeded = connection.meter().exceeded();
+  if (exceeded == Limit::kSteps || (exceeded != Limit::kNone && !header.is_open)) return Status();
+  if (outcome != Outcome::kDone || exceeded != Limit::kNone) return std::nullopt;
+  if (options_.purpose == Purpose::kTiming) return Status();
+  return sqlite::status_of(header.is_open ? writer_.commit() : connection.write_out(), "apply");
 }
 
 void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunAhead& run) {
@@ -282,8 +295,18 @@ bool GroupApply::is_groupable(const Item& item) {
 }
 
 bool GroupApply::may_share_transaction(const command::Header& header, BytesView request) {
-  // Only a request that runs alone can be deferred. An open entry runs as it does on other members.
-  return !header.spare_bytes && !header.is_open && runner_.is_groupable(request);
+  // Only a request that runs alone can be deferred.
+  if (header.spare_bytes) return false;
+  // A few commits cost less than the journals of large statements, or a second run alone.
+  constexpr std::size_t kStatementsMin = 16;
+  if (header.is_open) {
+    const command::RequestReader reader(request);
+    if (!command::long_writes_share_commit(header.level) || reader.flags().transaction ||
+        reader.count_up_to(kStatementsMin) < kStatementsMin) {
+      return false;
+    }
+  }
+  return runner_.is_groupable(request);
 }
 
 Status GroupApply::run_group(std::size_t end, const std::function<bool()>& stays_open) {

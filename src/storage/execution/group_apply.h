@@ -144,9 +144,11 @@ class GroupApply {
   Status run_alone(std::size_t end);
   // Ends the item `next_`, which has run alone since `mark`.
   Status end_alone(const Writer::Mark& mark);
-  // Runs the request of `ahead_`. That of a preflight gets a transaction if it will have one on the
-  // members, where it is faster and needs a journal.
+  // Runs the request of `ahead_`: in a transaction if it will have one on the members, where it is
+  // faster and needs a journal.
   Status run_as_members_do(const command::Header& header, BytesView request);
+  // That of an open entry is committed. Nullopt: the request must be undone, and run alone.
+  std::optional<Status> run_in_transaction(const command::Header& header, BytesView request);
   // Sets `run` to what the request that has run ahead did. `bytes_before`: of the database.
   void describe(const Status& status, std::uint64_t bytes_before, RunAhead& run);
   Status take_over_run_ahead();

@@ -208,7 +208,7 @@ void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milli
   }
   rewritten_bytes_before_ = entry_.is_tentative ? entry_rewritten_bytes_ : 0;
   connection_->meter().set_rewritten_bytes(rewritten_bytes_before_);
-  if (connection_->is_autocommit()) commits_before_ = commits();
+  if (connection_->is_autocommit() || entry_.is_open) commits_before_ = commits();
   counters_before_ = connection_->counters();
   random_before_ = connection_->random();
   summary_.rows = 0;

@@ -429,6 +429,11 @@ TestEntry RandomStatements::entry_of_requests() {
       const bool is_endless = random_.chance(0.03);
       request.sql.push_back(is_endless ? endless() : request.unified ? unified() : statement());
     }
+    // So many share a commit in an open entry.
+    if (random_.chance(0.1)) {
+      request.sql.insert(random_.chance(0.5) ? request.sql.begin() + 1 : request.sql.end(), 16,
+                         "UPDATE log SET n = n + 1 WHERE rowid = 1");
+    }
     if (random_.chance(0.2)) {
       request.key = "key" + number(5);
       keyed_.push_back(request);

@@ -185,6 +185,33 @@ TEST_P(LongWritesTest, TimeoutKeepsTheStatementsThatHaveFinished) {
   EXPECT_EQ(rows(), "1 ");
 }
 
+TEST_P(LongWritesTest, ManyStatementsShareOneCommit) {
+  plan_.header.level = command::kEighthLevel;
+  std::vector<std::string> sql(20, kAddsRow);
+  sql.front() = kAddsSlowly;
+  const std::uint64_t before = node_.writer().commits();
+  write({{sql}});
+  apply_all();
+  EXPECT_EQ(node_.writer().commits() - before, GetParam() == 0 ? 20U : 1U);
+  EXPECT_EQ(rows().size(), std::string("20000 ").size() + 19 * 2);
+}
+
+TEST_P(LongWritesTest, SharedCommitKeepsWhatSingleOnesWould) {
+  plan_.header.level = command::kEighthLevel;
+  plan_.time_limit = 1s;
+  meanwhile_ = [this] { node_.clock().advance(1ms); };
+  for (const char* last : {"INSERT OR ROLLBACK INTO t(rowid) VALUES(1)", kNeverEnds}) {
+    std::vector<std::string> sql(20, "DELETE FROM t WHERE n = 0");
+    sql.front() = kAddsSlowly;
+    sql.back() = last;
+    write({{sql}});
+    apply_all();
+  }
+  EXPECT_TRUE(told_.front().ends_with("0;UNIQUE constraint failed: t.rowid;")) << told_.front();
+  EXPECT_TRUE(told_.back().ends_with("0;execute timeout;")) << told_.back();
+  EXPECT_EQ(rows(), "20000 20000 ");
+}
+
 TEST_P(LongWritesTest, SecondTimeoutRunsNothing) {
   plan_.time_limit = 1s;
   const raft::Index second_attempt = last_.next().next().next();
