@@ -133,6 +133,9 @@ constexpr bool requests_carry_time_limits(std::uint32_t level) { return level >=
 constexpr bool trusts_date_functions(std::uint32_t level) { return level >= kEighthLevel; }
 // The many statements of an open entry share one commit, so the leader measures less disk space.
 constexpr bool long_writes_share_commit(std::uint32_t level) { return level >= kEighthLevel; }
+// The writer keeps its connection and its schema after a definition that finds its object, and
+// after the settings that clients send at their start. No result is meant to depend on that.
+constexpr bool keeps_unchanged_schema(std::uint32_t level) { return level >= kEighthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

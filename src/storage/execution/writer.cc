@@ -121,6 +121,7 @@ void Writer::apply_settings() {
   rules.judges_by_name = !command::judges_tables_by_kind(settings_.level);
   rules.has_fifth_level_rights = command::allows_harmless_statements(settings_.level);
   rules.trusts_date_functions = command::trusts_date_functions(settings_.level);
+  rules.ignores_idle_definitions = command::keeps_unchanged_schema(settings_.level);
   rules.shared_foreign_keys = shared;
   connection_->hide_history(command::hides_connection_history(settings_.level));
   connection_->hide_known_views(command::hides_known_views(settings_.level));
@@ -310,7 +311,15 @@ Status Writer::put_back(const Mark& mark) {
 Status Writer::end_request() {
   if (command::keeps_auto_vacuum(level())) kept_auto_vacuum_ = connection_->next_auto_vacuum();
   end_own_session();
-  return connection_->session_changed() ? reconnect() : plan_afresh();
+  if (connection_->session_changed()) {
+    // A new connection reads the whole schema, and makes each reader do so.
+    if (!command::keeps_unchanged_schema(level()) || !connection_->undo_usual_settings())
+      return reconnect();
+    cache_->forget_prepared();
+    connection_->enlarge_cache(cache_bytes_);
+    apply_settings();
+  }
+  return plan_afresh();
 }
 
 Status Writer::plan_afresh() {

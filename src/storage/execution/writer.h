@@ -189,8 +189,8 @@ class Writer {
     if (!own_) kept_foreign_keys_ = connection_->foreign_keys();
   }
 
-  // Ends a request. If it changed the session, a new connection replaces the old one. Precondition:
-  // no transaction is open.
+  // Ends a request. If it has changed the session, undoes that, mostly by a new connection.
+  // Precondition: no transaction is open.
   Status end_request();
 
   // The counts of requests that ran, and were committed if they changed anything.

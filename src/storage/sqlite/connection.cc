@@ -311,6 +311,7 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
   }
   rqlite_forget_outdated_state(database_);
   authorizer_.begin_statement();
+  const bool had_changed_schema = authorizer_.schema_changed();
   // SQLite copies the whole text if it does not end with a zero. In a text with many statements,
   // that would be the whole rest for each. So pass only the beginning, and more only if the first
   // statement may continue after it.
@@ -360,6 +361,10 @@ Statement Connection::prepare(std::string_view& sql, bool reused, Error& error) 
     return {};
   }
   if (noted.first_written.starts_with("sqlite_") && prepared.has_value()) {
+    if (authorizer_.rules().ignores_idle_definitions && !had_changed_schema &&
+        rqlite_begins_to_write(statement) == 0) {
+      authorizer_.take_schema_changed();
+    }
     const Status status = added_functions_.check_definition(database_, prepared.sql());
     if (!status.ok()) {
       error = {.fault = Fault::kStatement, .text = status.text(), .codes = kGenericError};
@@ -502,6 +507,21 @@ bool Connection::session_changed() const {
   return authorizer_.settings_changed() > 0 ||
          (hides_history_ ? rqlite_has_temporary_database(database_) != 0
                          : authorizer_.has_made_temporary_object());
+}
+
+bool Connection::undo_usual_settings() {
+  const SettingHistory& settings = authorizer_.settings();
+  if (rqlite_has_temporary_database(database_) != 0 ||
+      !settings.has_only({"foreign_keys", "busy_timeout", "cache_size"})) {
+    return false;
+  }
+  sqlite3_busy_timeout(database_, kBusyTimeoutMs);
+  if (settings.has_set("cache_size") &&
+      !execute(fmt::format("PRAGMA cache_size=-{}", kWriterCacheKiB)).ok()) {
+    return false;
+  }
+  authorizer_.forget_settings();
+  return true;
 }
 
 std::uint64_t Connection::compile_stamp() const {

@@ -161,8 +161,12 @@ class Connection {
   [[nodiscard]] Meter& meter() { return *meter_; }
 
   // Whether clients' statements have left settings or temporary objects on this connection. No
-  // rollback undoes that, so only a new connection is like all others.
+  // rollback undoes that.
   [[nodiscard]] bool session_changed() const;
+  // Ends session_changed() of a writer that has only got settings which many clients send at their
+  // start. Returns false for anything else. The caller must set foreign keys, enlarge the cache and
+  // forget its prepared statements.
+  [[nodiscard]] bool undo_usual_settings();
 
   // A setup is SQL that gives a new connection the settings and the temporary objects of this one,
   // except for PRAGMA foreign_keys. Precondition of these two: is_autocommit().

@@ -29,6 +29,13 @@ bool SettingHistory::has_set(std::string_view name) const {
                              [name](const Change& each) { return is_named(each.pragma, name); });
 }
 
+bool SettingHistory::has_only(std::initializer_list<std::string_view> names) const {
+  return std::ranges::all_of(changes_, [names](const Change& each) {
+    return std::ranges::any_of(
+        names, [&each](std::string_view name) { return is_named(each.pragma, name); });
+  });
+}
+
 std::string SettingHistory::to_sql(std::initializer_list<std::string_view> without) const {
   std::map<std::string_view, const Change*> last;
   for (const Change& each : changes_) last[each.pragma] = &each;

@@ -15,6 +15,8 @@ class SettingHistory {
 
   // Whether a PRAGMA has set `name`, which is in lower case.
   [[nodiscard]] bool has_set(std::string_view name) const;
+  // Whether no PRAGMA has set anything else.
+  [[nodiscard]] bool has_only(std::initializer_list<std::string_view> names) const;
   // PRAGMAs that give a new connection the same settings, except for those named in `without`.
   [[nodiscard]] std::string to_sql(std::initializer_list<std::string_view> without) const;
 

@@ -56,6 +56,7 @@ class RequestApplier {
     groups_->start(std::move(work));
     return groups_->run();
   }
+  std::uint64_t schema_generation() { return writer_->schema_generation(); }
   Status reconnect() { return writer_->reconnect(); }
   Status resume() { return groups_->run(); }
   std::string result() {

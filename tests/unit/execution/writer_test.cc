@@ -37,6 +37,41 @@ TEST(WriterTest, ClientPragmaForeignKeysOverridesEntry) {
   EXPECT_EQ(applier.apply(kOrphan), kRefused);
 }
 
+TEST(WriterTest, SchemaIsReadAgainOnlyIfItMayHaveChanged) {
+  RequestApplier applier;
+  EXPECT_EQ(applier.apply(kFamily), "ok, ok");
+  const auto reloads = [&](const std::string& sql) {
+    const std::uint64_t before = applier.schema_generation();
+    EXPECT_EQ(applier.apply({sql}), "ok");
+    return applier.schema_generation() != before;
+  };
+  for (const char* sql :
+       {"CREATE TABLE IF NOT EXISTS p(a)", "CREATE VIEW IF NOT EXISTS p AS SELECT 1",
+        "DROP TABLE IF EXISTS absent", "PRAGMA foreign_keys=OFF", "PRAGMA busy_timeout=1"}) {
+    EXPECT_FALSE(reloads(sql)) << sql;
+  }
+  for (const char* sql :
+       {"CREATE TABLE IF NOT EXISTS n(a); CREATE TABLE IF NOT EXISTS p(a)", "ANALYZE",
+        "PRAGMA recursive_triggers=1", "PRAGMA temp.cache_size=5; CREATE TEMP TABLE p(a)"}) {
+    EXPECT_TRUE(reloads(sql)) << sql;
+  }
+}
+
+TEST(WriterTest, UsualSettingsEndWithTheirRequest) {
+  RequestApplier applier;
+  EXPECT_EQ(applier.apply(kFamily), "ok, ok");
+  const auto settings = [&] {
+    return applier.read(
+        "SELECT timeout || ' ' || cache_size || ' ' || foreign_keys FROM "
+        "pragma_busy_timeout, pragma_cache_size, pragma_foreign_keys");
+  };
+  const std::string before = settings();
+  EXPECT_EQ(applier.apply({"PRAGMA busy_timeout=1; PRAGMA cache_size=5; PRAGMA foreign_keys=1"}),
+            "ok");
+  EXPECT_EQ(settings(), before);
+  EXPECT_EQ(applier.apply(kOrphan), "ok");
+}
+
 TEST(WriterTest, WriteCannotReadFileLayout) {
   RequestApplier applier;
   EXPECT_EQ(applier.apply({"CREATE TABLE t(a)"}), "ok");

@@ -44,6 +44,7 @@ int rqlite_has_short_steps(struct sqlite3_stmt* statement);
 int rqlite_set_journal(struct sqlite3_stmt* statement, int keeps);
 int rqlite_has_loop(struct sqlite3_stmt* statement);
 long long rqlite_new_schema_version(struct sqlite3_stmt* statement);
+int rqlite_begins_to_write(struct sqlite3_stmt* statement);
 void rqlite_parameter_names(struct sqlite3_stmt* statement, void (*visit)(void*, int, const char*),
                             void* visitor);
 int rqlite_ended_with_fail(struct sqlite3_stmt* statement);

@@ -346,6 +346,16 @@ long long rqlite_new_schema_version(sqlite3_stmt *statement) {
   return -1;
 }
 
+// Whether the program writes to a database. Unlike sqlite3_stmt_readonly(), this knows that
+// CREATE TABLE IF NOT EXISTS has found its table.
+int rqlite_begins_to_write(sqlite3_stmt *statement) {
+  const Vdbe *program = (const Vdbe *)statement;
+  for (const Op *step = program->aOp; step < program->aOp + program->nOp; step++) {
+    if (step->opcode == OP_Transaction && step->p2 != 0) return 1;
+  }
+  return 0;
+}
+
 // Visits each parameter that has a name. For all of them, sqlite3_bind_parameter_name() would take quadratic time.
 void rqlite_parameter_names(sqlite3_stmt *statement, void (*visit)(void *, int, const char *), void *visitor) {
   // Two integers for the list's size, and then for each name its index, the size of its entry, and its text.

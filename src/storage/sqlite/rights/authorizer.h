@@ -48,6 +48,8 @@ class Authorizer {
     bool has_fifth_level_rights = false;
     // A limited user's conditions with date functions may pass a view's barrier.
     bool trusts_date_functions = false;
+    // A CREATE … IF NOT EXISTS that finds its object does not count as a change of the schema.
+    bool ignores_idle_definitions = false;
     // Whether foreign keys are enforced for clients without a setting of their own.
     bool shared_foreign_keys = false;
   };
@@ -84,6 +86,10 @@ class Authorizer {
 
   // The remaining methods are for the connection.
 
+  void forget_settings() {
+    settings_changed_ = 0;
+    settings_ = {};
+  }
   // `database` must outlive all later calls.
   void attach(sqlite3* database, bool is_writer);
   // The arguments of SQLite's callback. `stepping` is the statement in sqlite3_step(), or null.
