@@ -228,6 +228,8 @@ void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunA
   run.adds_rows = meter.growth() > 0;
   run.counted_bytes = meter.disk_bytes_peak();
   run.file_growth = *bytes - std::min(*bytes, bytes_before);
+  const Result<std::uint64_t> page_bytes = connection.page_bytes();
+  run.wal_bytes = writer_.written_pages().size() * (page_bytes.ok() ? *page_bytes : 0);
   run.captured_bytes = writer_.captured() - ahead_->mark.captured;
 }
 

@@ -111,7 +111,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   Resources measure() override { return resources_; }
   // So that the proposer measures for each write.
   std::int64_t growth() override { return INT32_MAX; }
-  bool is_majority_full() override { return false; }
+  bool is_majority_full() override { return resources_.is_majority_full; }
 
   std::deque<std::unique_ptr<WriteProposal>> log_;
   std::vector<Applier::Job> jobs_;
@@ -142,6 +142,16 @@ TEST_F(ProposerTest, WriteHasTheLowestOfItsTimeLimits) {
   EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(3));
   limit_in_file_ = seconds(2);
   EXPECT_EQ(proposer_->time_limit_of(user, {}), seconds(2));
+}
+
+TEST_F(ProposerTest, DeleteMustFitIntoTheReserveOfFullFollowers) {
+  write("INSERT INTO t SELECT zeroblob(900) FROM generate_series(1, 12000)");
+  finish();
+  resources_.is_majority_full = true;
+  write("DELETE FROM t WHERE rowid % 4 = 0");
+  write("DELETE FROM t WHERE rowid % 4 = 0 AND rowid < 4000");
+  finish();
+  EXPECT_EQ(told_, (Told{"ok", does_not_fit(/*is_disk_full=*/true).text(), "ok"}));
 }
 
 TEST_F(ProposerTest, OneLongRunOpensOnlyOneShortOne) {

@@ -36,7 +36,7 @@ Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
   const std::uint64_t needed =
       terms_.reserved_bytes + std::min(run.file_growth, kBytesToMoveWal) + captured;
   if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget ||
-      least_free_bytes_ < needed) {
+      least_free_bytes_ < needed || run.wal_bytes + captured > terms_.bytes_max) {
     return does_not_fit(terms_.is_disk_full);
   }
   if (run.adds_rows && !terms_.may_add_rows) return Status(Code::kDiskFull, kOnlyReserveLeft);

@@ -26,6 +26,8 @@ class DiskWatch {
     std::uint64_t reserved_bytes = 0;  // which the request must leave free
     bool is_disk_full = false;
     bool may_add_rows = true;  // more bytes of them than it removes
+    // That it may take, however much is free here. See Resources::full_member_bytes().
+    std::uint64_t bytes_max = UINT64_MAX;
   };
 
   // `measure` returns the resources as they are at that moment; `clock` must outlive *this.

@@ -70,6 +70,11 @@ struct Resources {
   [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
   // Whether the leader must refuse new rows, and the batches of queues.
   [[nodiscard]] bool takes_no_rows() const { return is_disk_full() || is_majority_full; }
+  // What a write may take of the disk of a full member that the majority needs; UINT64_MAX if there
+  // is none. The leader does not know how much of its reserve that member has left.
+  [[nodiscard]] std::uint64_t full_member_bytes() const {
+    return is_majority_full ? reserve_bytes() / 2 : UINT64_MAX;
+  }
   // The most of a queue's batch that one entry may have. Members let each request store what it
   // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
   [[nodiscard]] std::uint64_t batch_bytes_max() const;

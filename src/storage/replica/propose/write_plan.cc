@@ -25,7 +25,9 @@ WritePlan split_at(std::uint64_t bytes) { return {.step = Step::kSplit, .part_by
 WritePlan screened(const command::Header& header, const Resources& resources, std::size_t bytes,
                    Nanos time_limit) {
   const bool is_full = resources.takes_no_rows();
-  WritePlan plan{Step::kScreen, header, {{resources.wal_bytes_max(), is_full, !is_full}}};
+  WritePlan plan{Step::kScreen,
+                 header,
+                 {{resources.wal_bytes_max(), is_full, !is_full, resources.full_member_bytes()}}};
   plan.header.budget = resources.budget_for(bytes);
   if (time_limit > Nanos(0)) plan.header.budget.steps = resources.steps_for(time_limit, bytes);
   return plan;
@@ -93,7 +95,8 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   if (is_full || is_short || resources.captures_changes) {
     plan.header.budget = plan.header.budget.for_measuring();
     // A member may begin it with a WAL of this size.
-    plan.disk = {resources.wal_bytes_max(), is_full, !is_full || write.only_deletes};
+    plan.disk = {resources.wal_bytes_max(), is_full, !is_full || write.only_deletes,
+                 resources.full_member_bytes()};
   }
   return plan;
 }
