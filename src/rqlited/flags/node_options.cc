@@ -12,6 +12,7 @@
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
+#include "common/base/memory_limit.h"
 #include "common/base/text_encoding.h"
 #include "rqlited/version.h"
 #include "storage/replica/store.h"
@@ -79,6 +80,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
       options.raft_snap_int == Options::Duration::zero() ? 0 : options.raft_snap_wal_size;
   store.snapshots.urgent_wal_bytes = 4 * options.raft_snap_wal_size;
   if (options.has_raft_snap_wal_size) store.snapshots.grown_replay_max = {};
+  store.snapshots.past_bytes_max = std::min(store.snapshots.past_bytes_max, memory_limit() / 8);
   store.snapshots.interval = snapshot_interval(options);
   store.asked = {.heartbeat_timeout = options.raft_heartbeat_timeout,
                  .election_timeout = options.raft_election_timeout,
