@@ -72,7 +72,7 @@ bool is_skipped(const DeadLetter& letter, const ResendOptions& options, std::siz
   if ((letter.may_have_been_stored || letter.depends_on_stored) && !options.forces) return true;
   const command::RequestReader request(command::first_request(letter.encoded));
   return letter.encoded.size() > bytes_max ||
-         (request.flags().spreads_keys && !options.can_spread_keys);
+         command::level_needed(request.flags()) > options.level;
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ struct ResendOptions {
   LetterFilter filter = {};
   bool forces = false;  // also letters that may have been stored, or depend on stored statements
   Nanos timeout{0};     // for each group of letters
-  bool can_spread_keys = true;  // the cluster; otherwise letters that need it are skipped
+  std::uint32_t level = UINT32_MAX;  // of the cluster; letters that need a higher one are skipped
   // A limited user as it is now; without limits, the letter keeps its own. May be null.
   std::function<command::User(BytesView name)> present_user = nullptr;
 };

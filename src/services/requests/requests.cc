@@ -157,10 +157,7 @@ void Requests::add_routes(peer::Routes& routes) {
 
 void Requests::run(Bytes request, const Terms& terms, Then then) {
   const command::RequestFlags flags = flags_of(request);
-  if (flags.has_own_session()) {
-    const std::uint32_t level = flags.script ? command::kFourthLevel : command::kThirdLevel;
-    if (Status status = has_level(self_, level); !status.ok()) return then(status);
-  }
+  if (Status status = has_level_for(self_, flags); !status.ok()) return then(status);
   Call call{std::move(request), terms};
   forwarding::Forwarder::Terms way{{.repeat = forwarding::Repeat::kWrite, .timeout = terms.timeout},
                                    /*repeats_here=*/flags.replayed};
@@ -251,6 +248,11 @@ void Requests::answer(net::Request request, const std::shared_ptr<net::Reply>& r
 std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
                                                    std::function<bool()> is_wanted) {
   return std::make_unique<QueryResult>(std::move(then), std::move(is_wanted));
+}
+
+Status has_level_for(replica::ClusterMember& self, command::RequestFlags flags) {
+  const std::uint32_t level = command::level_needed(flags);
+  return level == command::kFirstLevel ? Status() : has_level(self, level);
 }
 
 Status has_level(replica::ClusterMember& self, std::uint32_t level) {

@@ -96,5 +96,7 @@ std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
 // Ok if the cluster has `level` or a higher one; otherwise kUnavailable, with the remedy, or
 // kNoLeader.
 Status has_level(replica::ClusterMember& self, std::uint32_t level);
+// The same for the level that a request with these flags needs.
+Status has_level_for(replica::ClusterMember& self, command::RequestFlags flags);
 
 }  // namespace rqlite::requests

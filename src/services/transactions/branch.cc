@@ -394,12 +394,7 @@ Status Branch::check_record(const Record& record) const {
 
 Status Branch::run_statement(const RequestReader& reader, Record& record,
                              sqlite::RowidSource& rowids, Values values, StatementResult& result) {
-  const command::RequestFlags flags{.timings = reader.flags().timings,
-                                    .unified = true,
-                                    .qualify_columns = reader.flags().qualify_columns,
-                                    .native = record.flags().native,
-                                    .describes = reader.flags().describes,
-                                    .script = record.flags().script};
+  const command::RequestFlags flags = command::flags_on_branch(reader.flags(), record.flags());
   if (!flags.describes && sql::begins_or_ends_transaction(reader.sql())) {
     result.error = kControlRefused;
     result.codes = sqlite::kNotAuthorizedError;

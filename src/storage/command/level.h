@@ -69,11 +69,9 @@ constexpr bool requests_name_users(std::uint32_t level) { return level >= kFourt
 // Members may keep history, and an entry erases it.
 constexpr bool has_history(std::uint32_t level) { return level >= kFourthLevel; }
 
-// Level 5.
+// Level 5. Requests may have the flag `spreads_keys` (request.h).
 inline constexpr std::uint32_t kFifthLevel = 5;
 
-// Requests may have the flag `spreads_keys` (request.h).
-constexpr bool can_spread_keys(std::uint32_t level) { return level >= kFifthLevel; }
 // PRAGMA incremental_vacuum frees more than one page.
 constexpr bool completes_vacuums(std::uint32_t level) { return level >= kFifthLevel; }
 // PRAGMA auto_vacuum applies to the VACUUM of a later request.

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <iterator>
 #include <protozero/varint.hpp>
 #include <utility>
 
 #include "common/base/check.h"
+#include "storage/command/level.h"
 #include "storage/sqlite/rights/user_limits.h"
 
 namespace rqlite::command {
@@ -55,58 +57,57 @@ enum TraceBits : std::uint32_t { kTraceQualifies = 1, kTraceOnlyReads = 2 };
 struct RowidRunField {
   enum : protozero::pbf_tag_type { kTable = 1, kFirst = 2, kCount = 3 };
 };
-enum FlagBits : std::uint32_t {
-  kTransaction = 1,
-  kTimings = 2,
-  kUnified = 4,
-  kQualify = 8,
-  kNative = 16,
-  kReplayed = 32,
-  kDescribes = 64,
-  kScript = 128,
-  kBails = 256,
-  kKeepsSession = 512,
-  kAllOrNothing = 1024,
-  kSpreadsKeys = 2048,
-  kOfTool = 4096,
+
+// Where the statements of a transaction get a flag from, while they run on its branch.
+enum class OnBranch : std::uint8_t { kUnset, kOfCall, kOfTransaction };
+
+// All that the server knows of a flag, apart from what it means. Logs and snapshots have the bits.
+struct FlagInfo {
+  bool RequestFlags::* member;
+  std::uint32_t bit;
+  std::uint32_t level;  // from which an entry may have it
+  // Zero if a repetition of a request may differ in this flag, because its effect and its result
+  // stay the same, or because its route decides the flag.
+  std::uint32_t fingerprint_bit;
+  OnBranch on_branch;
 };
-constexpr std::uint32_t kKnownFlags = kTransaction | kTimings | kUnified | kQualify | kNative |
-                                      kReplayed | kDescribes | kScript | kBails | kKeepsSession |
-                                      kAllOrNothing | kSpreadsKeys | kOfTool;
+constexpr FlagInfo kFlags[] = {
+    // clang-format off
+    {&RequestFlags::transaction,       1,    kFirstLevel,  1,  OnBranch::kUnset},
+    {&RequestFlags::timings,           2,    kFirstLevel,  0,  OnBranch::kOfCall},
+    {&RequestFlags::unified,           4,    kFirstLevel,  2,  OnBranch::kOfTransaction},
+    {&RequestFlags::qualify_columns,   8,    kFirstLevel,  4,  OnBranch::kOfCall},
+    {&RequestFlags::native,            16,   kThirdLevel,  0,  OnBranch::kOfTransaction},
+    {&RequestFlags::replayed,          32,   kThirdLevel,  0,  OnBranch::kUnset},
+    {&RequestFlags::describes,         64,   kFirstLevel,  0,  OnBranch::kOfCall},
+    {&RequestFlags::script,            128,  kFourthLevel, 0,  OnBranch::kOfTransaction},
+    {&RequestFlags::bails,             256,  kFourthLevel, 8,  OnBranch::kUnset},
+    {&RequestFlags::keeps_session,     512,  kFourthLevel, 0,  OnBranch::kUnset},
+    {&RequestFlags::is_all_or_nothing, 1024, kFourthLevel, 16, OnBranch::kUnset},
+    {&RequestFlags::spreads_keys,      2048, kFifthLevel,  32, OnBranch::kUnset},
+    {&RequestFlags::is_of_tool,        4096, kSixthLevel,  0,  OnBranch::kUnset},
+    // clang-format on
+};
+static_assert(std::size(kFlags) == sizeof(RequestFlags), "each flag needs its row");
 
-std::uint32_t bits_of(RequestFlags flags) {
-  return (flags.transaction ? kTransaction : 0u) | (flags.timings ? kTimings : 0u) |
-         (flags.unified ? kUnified : 0u) | (flags.qualify_columns ? kQualify : 0u) |
-         (flags.native ? kNative : 0u) | (flags.replayed ? kReplayed : 0u) |
-         (flags.describes ? kDescribes : 0u) | (flags.script ? kScript : 0u) |
-         (flags.bails ? kBails : 0u) | (flags.keeps_session ? kKeepsSession : 0u) |
-         (flags.is_all_or_nothing ? kAllOrNothing : 0u) | (flags.spreads_keys ? kSpreadsKeys : 0u) |
-         (flags.is_of_tool ? kOfTool : 0u);
-}
-
-RequestFlags flags_of(std::uint32_t bits) {
-  return {.transaction = (bits & kTransaction) != 0,
-          .timings = (bits & kTimings) != 0,
-          .unified = (bits & kUnified) != 0,
-          .qualify_columns = (bits & kQualify) != 0,
-          .native = (bits & kNative) != 0,
-          .replayed = (bits & kReplayed) != 0,
-          .describes = (bits & kDescribes) != 0,
-          .script = (bits & kScript) != 0,
-          .bails = (bits & kBails) != 0,
-          .keeps_session = (bits & kKeepsSession) != 0,
-          .is_all_or_nothing = (bits & kAllOrNothing) != 0,
-          .spreads_keys = (bits & kSpreadsKeys) != 0,
-          .is_of_tool = (bits & kOfTool) != 0};
+std::uint32_t sum_of(RequestFlags flags, std::uint32_t FlagInfo::* column) {
+  std::uint32_t bits = 0;
+  for (const FlagInfo& each : kFlags) bits |= flags.*each.member ? each.*column : 0;
+  return bits;
 }
 
 BytesView bytes_of(protozero::data_view view) { return {view.data(), view.size()}; }
 
 // Throws if a flag is unknown to this release, because the request then asks for something else.
 RequestFlags read_flags(protozero::pbf_reader& reader) {
-  const std::uint32_t bits = reader.get_uint32();
-  if ((bits & ~kKnownFlags) != 0) throw protozero::exception();
-  return flags_of(bits);
+  std::uint32_t bits = reader.get_uint32();
+  RequestFlags flags;
+  for (const FlagInfo& each : kFlags) {
+    flags.*each.member = (bits & each.bit) != 0;
+    bits &= ~each.bit;
+  }
+  if (bits != 0) throw protozero::exception();
+  return flags;
 }
 
 // Whether the field is ignored if it follows a statement, as in earlier releases.
@@ -216,11 +217,31 @@ void read_trace_bits(std::uint32_t bits, Trace& to) {
 
 }  // namespace
 
+std::uint32_t level_needed(RequestFlags flags) {
+  std::uint32_t level = kFirstLevel;
+  for (const FlagInfo& each : kFlags) level = std::max(level, flags.*each.member ? each.level : 0);
+  return level;
+}
+
+std::uint32_t fingerprint_bits(RequestFlags flags) {
+  return sum_of(flags, &FlagInfo::fingerprint_bit);
+}
+
+RequestFlags flags_on_branch(RequestFlags of_call, RequestFlags of_transaction) {
+  RequestFlags flags;
+  for (const FlagInfo& each : kFlags) {
+    if (each.on_branch == OnBranch::kOfCall) flags.*each.member = of_call.*each.member;
+    if (each.on_branch == OnBranch::kOfTransaction)
+      flags.*each.member = of_transaction.*each.member;
+  }
+  return flags;
+}
+
 RequestBuilder::RequestBuilder(Bytes& to, RequestFlags flags, BytesView key)
     : batch_(to), request_(batch_, kRequestField) {
   to.reserve(kUsualRequestBytes);
   if (!key.empty()) request_.add_bytes(RequestField::kKey, key.data(), key.size());
-  const std::uint32_t bits = bits_of(flags);
+  const std::uint32_t bits = sum_of(flags, &FlagInfo::bit);
   if (bits != 0) request_.add_uint32(RequestField::kFlags, bits);
 }
 

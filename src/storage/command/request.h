@@ -14,7 +14,8 @@
 
 namespace rqlite::command {
 
-// How to execute a request: what the client asked for and every member needs to know.
+// How to execute a request: what the client asked for and every member needs to know. Each flag
+// has a row in the table of request.cc.
 struct RequestFlags {
   bool transaction = false;  // all or nothing
   bool timings = false;      // results include the time that each statement took
@@ -54,6 +55,13 @@ struct RequestFlags {
 
   friend bool operator==(const RequestFlags&, const RequestFlags&) = default;
 };
+
+// The lowest cluster level whose entries may have these flags.
+std::uint32_t level_needed(RequestFlags flags);
+// Those in which two requests with one idempotency key must not differ.
+std::uint32_t fingerprint_bits(RequestFlags flags);
+// For the statements of one call of a transaction, while they run on its branch.
+RequestFlags flags_on_branch(RequestFlags of_call, RequestFlags of_transaction);
 
 // When a replayed request began on its branch.
 struct Moment {
@@ -104,9 +112,7 @@ struct Trace {
 //    15 bytes   limits of the user
 //   from level 8 on:
 //    16 varint  time limit of the user, in milliseconds
-//   flags: 1 transaction, 2 timings, 4 unified, 8 qualify_columns, 16 native, 32 replayed,
-//          64 describes, 128 script, 256 bails, 512 keeps_session, 1024 is_all_or_nothing,
-//          2048 spreads_keys, 4096 is_of_tool
+//   The table in request.cc has the bits of the flags.
 //   From level 4 on, field 6 alone is the time at which a write queue accepted the request.
 //   The order of fields matters: parameters of all types are in their order, and all other fields
 //   of a request precede its statements.

@@ -42,10 +42,7 @@ using KeyUse = command::RequestResult::Key;
 Fingerprint fingerprint_of(BytesView statements, command::RequestFlags flags) {
   // A transaction that a client begins again has other statements, because it reads other rows.
   if (flags.replayed) statements = "a transaction";
-  // All flags that affect the effect or the answer, so not `timings`.
-  const XXH64_hash_t seed = (flags.transaction ? 1u : 0u) | (flags.unified ? 2u : 0u) |
-                            (flags.qualify_columns ? 4u : 0u) | (flags.bails ? 8u : 0u) |
-                            (flags.is_all_or_nothing ? 16u : 0u) | (flags.spreads_keys ? 32u : 0u);
+  const XXH64_hash_t seed = command::fingerprint_bits(flags);
   const XXH128_hash_t hash = XXH3_128bits_withSeed(statements.data(), statements.size(), seed);
   return {hash.low64, hash.high64};
 }

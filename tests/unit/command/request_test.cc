@@ -25,6 +25,34 @@ Bytes batch_of(const std::vector<std::string>& statements, RequestFlags flags = 
   return batch;
 }
 
+// Logs and snapshots of earlier releases have these numbers.
+TEST(RequestTest, FlagsKeepTheirBits) {
+  struct Row {
+    RequestFlags flags;
+    std::uint32_t bit, fingerprint, level;
+  };
+  for (const Row& row : std::vector<Row>{{{.transaction = true}, 1, 1, 1},
+                                         {{.timings = true}, 2, 0, 1},
+                                         {{.unified = true}, 4, 2, 1},
+                                         {{.qualify_columns = true}, 8, 4, 1},
+                                         {{.native = true}, 16, 0, 3},
+                                         {{.replayed = true}, 32, 0, 3},
+                                         {{.describes = true}, 64, 0, 1},
+                                         {{.script = true}, 128, 0, 4},
+                                         {{.bails = true}, 256, 8, 4},
+                                         {{.keeps_session = true}, 512, 0, 4},
+                                         {{.is_all_or_nothing = true}, 1024, 16, 4},
+                                         {{.spreads_keys = true}, 2048, 32, 5},
+                                         {{.is_of_tool = true}, 4096, 0, 6}}) {
+    Bytes stored;
+    protozero::pbf_writer(stored).add_uint32(1, row.bit);
+    EXPECT_EQ(first_request(batch_of({}, row.flags)), stored) << row.bit;
+    EXPECT_EQ(RequestReader(stored).flags(), row.flags) << row.bit;
+    EXPECT_EQ(fingerprint_bits(row.flags), row.fingerprint) << row.bit;
+    EXPECT_EQ(level_needed(row.flags), row.level) << row.bit;
+  }
+}
+
 TEST(RequestTest, SurvivesEncoding) {
   Bytes batch;
   {

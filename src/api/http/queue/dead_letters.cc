@@ -230,7 +230,7 @@ void resend_letters(LocalNode& node, const net::Request& request, const LetterSe
       .filter = selection.filter,
       .forces = request.parameters.has("force"),
       .timeout = request.parameters.duration("timeout", kDefaultTimeout),
-      .can_spread_keys = command::can_spread_keys(node.member().level()),
+      .level = node.member().level(),
       .present_user = [&node](BytesView name) { return node.users().writer_named(name); }};
   const auto respond = [&node, reply, own = queue::resend(*node.queue(), options, node.clock())](
                            const NodeResponses& others) {

@@ -72,10 +72,8 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
     queue::impose_transaction(options.flags, node.member().level());
   }
   options.flags.spreads_keys = request.parameters.has("extra");
-  if (options.flags.spreads_keys) {
-    const Status has_level = requests::has_level(node.member(), command::kFifthLevel);
-    if (!has_level.ok()) return reply->send(retry_later(has_level.text()));
-  }
+  if (const Status level = requests::has_level_for(node.member(), options.flags); !level.ok())
+    return reply->send(retry_later(level.text()));
   node.counters().add(Counter::kQueuedExecutions);
   Result<Bytes> encoded = encode_rows(node, request, options.flags, sender.view());
   if (!encoded.ok()) {
