@@ -10,7 +10,6 @@
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "services/requests/statements.h"
-#include "storage/command/effect.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -412,10 +411,7 @@ void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then)
   // A follower may not have the table yet that the client has just created.
   const bool describes = command::RequestReader(command::first_request(request)).flags().describes;
   reads_only |= !client_.may_write;
-  const bool may_write = !reads_only && !describes && !requests::surely_reads(request);
-  auto report = [this, may_write, then = std::move(then)](Response response) {
-    if (!response.ok() && may_write && command::may_be_stored(response.error()))
-      return then(Status(Code::kUnknown, response.error().text()));
+  auto report = [this, then = std::move(then)](Response response) {
     may_have_written_ |= response.ok() && response->index != raft::Index();
     then(std::move(response));
   };

@@ -16,8 +16,8 @@ enum class Code {
   kUnavailable,  // retry later: this node cannot serve now
   kFull,         // retry later: a limit was reached
   kDiskFull,     // retry when there is room on the disk
-  kDeadline,     // the timeout has passed; the outcome may be unknown
-  kUnknown,      // the outcome is unknown: it may still happen
+  kDeadline,     // the timeout has passed
+  kUnknown,      // the outcome is unknown: only with this code may a write be stored
   kFailed,       // give up: storage failed or is corrupt
   kSuperseded,   // start the newer release: this one does not support the cluster's level
   kDenied,       // grant the permission: another service has refused this node

@@ -6,7 +6,6 @@
 #include "common/base/check.h"
 #include "services/history/awaiting.h"
 #include "services/undo/database.h"
-#include "storage/command/effect.h"
 #include "storage/command/request.h"
 #include "storage/replica/store.h"
 
@@ -90,10 +89,7 @@ Result<Live::Written> LiveStore::write(const std::vector<Statement>& statements)
                                       replica::on_outcome(then));
       });
   if (!applied) return Status(Code::kUnknown, "cancelled while a write was under way");
-  if (!applied->ok()) {
-    const Status& why = applied->error();
-    return command::may_be_stored(why) ? Status(Code::kUnknown, why.text()) : why;
-  }
+  if (!applied->ok()) return applied->error();
   const command::RequestResult& result = (*applied)->results.front();
   if (!result.error.empty()) return invalid(result.error);
   Written written{(*applied)->index.value()};

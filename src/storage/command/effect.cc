@@ -10,25 +10,4 @@ Effect effect_of(const RequestResult& result) {
   return Effect::kAsResultsSay;
 }
 
-Effect effect_of(const Status& failure) {
-  switch (failure.code()) {
-    case Code::kInvalid:
-    case Code::kTooLarge:
-    case Code::kNotLeader:
-    case Code::kNoLeader:
-    case Code::kUnavailable:
-    case Code::kFull:
-    case Code::kDiskFull:
-    case Code::kSuperseded:
-    case Code::kDenied:
-      return Effect::kNotRun;
-    case Code::kOk:
-    case Code::kDeadline:
-    case Code::kUnknown:
-    case Code::kFailed:  // other members may have the entry that this one could not store
-      break;
-  }
-  return Effect::kUnknown;
-}
-
 }  // namespace rqlite::command

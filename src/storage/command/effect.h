@@ -17,9 +17,18 @@ enum class Effect : std::uint8_t {
 };
 
 Effect effect_of(const RequestResult& result);
-// For a write that has got an error in place of a result: kNotRun or kUnknown.
-Effect effect_of(const Status& failure);
 
-inline bool may_be_stored(const Status& failure) { return effect_of(failure) == Effect::kUnknown; }
+// Members store and exchange a cancelled write's refusal only as this text.
+inline constexpr const char* kCancelled = "the write was cancelled: nothing is stored";
+inline bool is_cancelled(const RequestResult& result) {
+  return result.is_refused && result.error == kCancelled;
+}
+
+// For a write that has got an error in place of a result. Whoever ends a write knows whether its
+// entry can be in the log, and says so with Code::kUnknown. No other code leaves any doubt.
+inline bool may_be_stored(const Status& failure) { return failure.code() == Code::kUnknown; }
+inline Effect effect_of(const Status& failure) {
+  return may_be_stored(failure) ? Effect::kUnknown : Effect::kNotRun;
+}
 
 }  // namespace rqlite::command

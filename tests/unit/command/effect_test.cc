@@ -29,10 +29,9 @@ TEST(EffectTest, PlaceholderOfARequestThatHasRunIsNoRefusal) {
             Effect::kUnknown);
 }
 
-TEST(EffectTest, WriteMayBeStoredAlthoughThisNodeHasFailed) {
-  EXPECT_TRUE(may_be_stored({Code::kFailed, "disk I/O error"}));
-  EXPECT_TRUE(may_be_stored({Code::kDeadline, "timeout"}));
-  EXPECT_FALSE(may_be_stored({Code::kNoLeader, "leader not found"}));
+TEST(EffectTest, OnlyAnUnknownOutcomeLeavesDoubt) {
+  EXPECT_EQ(effect_of(Status(Code::kUnknown, "leadership lost")), Effect::kUnknown);
+  EXPECT_EQ(effect_of(Status(Code::kDeadline, "context deadline exceeded")), Effect::kNotRun);
 }
 
 }  // namespace

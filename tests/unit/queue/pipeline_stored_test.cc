@@ -54,10 +54,10 @@ TEST_F(PipelineTest, RefusedBatchIsNotStored) {
   }
 }
 
-TEST_F(PipelineTest, BatchMayBeStoredAfterAnErrorOfTheLeader) {
+TEST_F(PipelineTest, BatchThatAFailedLeaderRefusesIsNotStored) {
   add_and_send({"a"});
   (void)fail("a", Code::kFailed);
-  EXPECT_EQ(pipeline_.possible_to(), 10u);
+  EXPECT_EQ(pipeline_.possible_to(), 9u);
 }
 
 TEST_F(PipelineTest, RefusedRetryMayBeStoredByEarlierAttempt) {

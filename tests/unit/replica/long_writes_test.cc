@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "fakes/machine_fixture.h"
+#include "storage/command/effect.h"
 
 namespace rqlite::replica {
 namespace {
@@ -160,7 +161,7 @@ TEST_P(LongWritesTest, CancelledWriteStaysCancelledForItsCopies) {
     if (++looks == 10) cancel();
   };
   apply_all();
-  EXPECT_EQ(told_, (Told{kCancelled, "done", kCancelled}));
+  EXPECT_EQ(told_, (Told{command::kCancelled, "done", command::kCancelled}));
   EXPECT_EQ(rows(), "");
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "simulation/bank.h"
+#include "storage/command/effect.h"
 #include "storage/command/request.h"
 #include "storage/sqlite/rights/user_limits.h"
 
@@ -19,7 +20,7 @@ constexpr BytesView kFailingStatement = "INSERT INTO no_such_table VALUES(1)";
 
 // Whether the leader has replaced a long write by this error.
 bool is_refusal(BytesView error) {
-  return error == replica::kCancelled || error == replica::kDoesNotFit;
+  return error == command::kCancelled || error == replica::kDoesNotFit;
 }
 
 Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::uint32_t level) {

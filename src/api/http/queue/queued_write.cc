@@ -12,7 +12,6 @@
 #include "common/base/text.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/database.h"
-#include "storage/replica/propose/long_writes.h"
 
 namespace rqlite::http {
 namespace {
@@ -87,8 +86,8 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
 
   bool takes_failure(BytesView encoded, const command::RequestResult& result) override {
     // A log agent would start a cancelled write again.
-    const bool may_retry = command::effect_of(result) == command::Effect::kNotRun &&
-                           result.error != replica::kCancelled;
+    const bool may_retry =
+        command::effect_of(result) == command::Effect::kNotRun && !command::is_cancelled(result);
     const bool client_notices =
         write_->client_.reads_results() || may_retry ||
         (write_->are_letters_full_ && queue::is_repeatable(encoded, result));

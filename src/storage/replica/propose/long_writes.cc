@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/sql/outline.h"
+#include "storage/command/effect.h"
 #include "storage/command/request.h"
 
 namespace rqlite::replica {
@@ -244,7 +245,7 @@ bool LongWrites::cancel(const Match& match, UniqueFunction<void(const Status&)> 
     callback->report(std::move(outcome));
     done(status);
   });
-  refuse(*attempt, *std::move(held), kCancelled);
+  refuse(*attempt, *std::move(held), command::kCancelled);
   return true;
 }
 

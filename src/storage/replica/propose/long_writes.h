@@ -22,8 +22,6 @@
 
 namespace rqlite::replica {
 
-inline constexpr const char* kCancelled = "the write was cancelled: nothing is stored";
-
 // The leader's side of open entries. It holds the gate from a write's open entry until it has
 // proposed the next entry, which decides:
 //
