@@ -116,12 +116,13 @@ Result<Bucket::Inventory> Bucket::inventory_of(std::vector<std::string> backups,
   }
   const auto age = [](const Object& base) { return std::pair(base.stamp, base.last); };
   std::ranges::sort(found.bases, {}, age);
+  RETURN_IF_ERROR(drop_losers(found));
   std::ranges::sort(found.orphans, {}, age);
-  RETURN_IF_ERROR(drop_losers(found.bases));
   return found;
 }
 
-Status Bucket::drop_losers(std::vector<Object>& bases) const {
+Status Bucket::drop_losers(Inventory& found) const {
+  std::vector<Object>& bases = found.bases;
   if (bases.empty()) return {};
   const Result<std::vector<Pointer>> all =
       pointers(WallTime(std::chrono::seconds(bases.front().stamp)));
@@ -132,9 +133,15 @@ Status Bucket::drop_losers(std::vector<Object>& bases) const {
     const Result<std::optional<backup::Stored>> stored = storage_.find(backup);
     if (!stored.ok()) return stored.error();
     if (!*stored || (*stored)->version.cluster.empty()) continue;
-    std::erase_if(bases, [&](const Object& base) {
+    const auto has_lost = [&](const Object& base) {
       return backup_of(base) == backup && base.cluster != (*stored)->version.cluster;
-    });
+    };
+    for (const Object& base : bases) {
+      // A storage may have let the winner overwrite a backup on which writes are archived.
+      if (has_lost(base) && std::ranges::count(bases, base.cluster, &Object::cluster) == 1)
+        found.orphans.push_back(base);
+    }
+    std::erase_if(bases, has_lost);
   }
   return {};
 }

@@ -78,8 +78,8 @@ class Bucket {
   [[nodiscard]] Result<Inventory> inventory_of(std::vector<std::string> backups,
                                                std::vector<std::string> clusters) const;
   // Two clusters may begin a backup in the same second. Both store a base, but only one the backup.
-  // `bases` are in the order of their backups.
-  Status drop_losers(std::vector<Object>& bases) const;
+  // The other base is an orphan, unless its cluster has more. Precondition: the bases are sorted.
+  Status drop_losers(Inventory& found) const;
   [[nodiscard]] Result<std::vector<Object>> list(const std::string& cluster,
                                                  const backup::NameRange& range) const;
 

@@ -106,7 +106,7 @@ TEST_F(PlanTest, ClusterThatDiesDuringItsFirstBackupLeavesTheOneBefore) {
   EXPECT_EQ(restored(), "Ab");
 }
 
-TEST_F(PlanTest, BaseOfAClusterThatLostTheRaceForANameIsIgnored) {
+TEST_F(PlanTest, BaseOfAClusterThatLostTheRaceForANameCountsOnlyWithWrites) {
   Object loser = back_up("A");
   archive("b");
   loser.cluster = "d";
@@ -115,6 +115,10 @@ TEST_F(PlanTest, BaseOfAClusterThatLostTheRaceForANameIsIgnored) {
   ASSERT_TRUE(bucket_.put(loser, "its base").ok());
   EXPECT_EQ(restored(), "Ab");
   EXPECT_TRUE(bucket_.inventory("d")->bases.empty());
+  Object writes{
+      .cluster = "d", .after = loser.last, .last = loser.last + 1, .unix_milliseconds = 1};
+  ASSERT_TRUE(bucket_.put(writes, "its writes").ok());
+  EXPECT_THAT(restored(), HasSubstr("cannot be restored")) << "its backup was overwritten";
 }
 
 TEST_F(PlanTest, AnyBackupOrWriteMeansThatTheBucketIsNotEmpty) {
