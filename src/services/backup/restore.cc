@@ -47,24 +47,24 @@ void warn_of_newer(Storage& storage, const std::string& name) {
   }
 }
 
-// A temporary error if another cluster has stored `last` during the download of `name`. The new
+// False if another cluster has stored `last` during the download of `name`. The new
 // cluster would claim to continue that backup, and lack its writes.
-Status check_is_current(const RestoreConfig& config, Storage& storage, const std::string& name,
+Result<bool> is_current(const RestoreConfig& config, Storage& storage, const std::string& name,
                         const Stored& last, const Choose& choose) {
   const std::optional<WallTime> stamp = stamp_in(name, name_of(config.place));
-  if (!stamp || *stamp == last.stamp) return {};
+  if (!stamp || *stamp == last.stamp) return true;
   const Result<std::optional<Stored>> chosen = storage.find(name);
   if (!chosen.ok()) return chosen.error();
-  if (*chosen && (*chosen)->version.cluster == last.version.cluster) return {};
+  if (*chosen && (*chosen)->version.cluster == last.version.cluster) return true;
   const Result<std::string> again = choose(config, storage);
-  if (!again.ok() || *again == name) return again.status();
-  return {Code::kUnavailable, "another cluster has stored a backup meanwhile"};
+  return again.ok() ? Result<bool>(*again == name) : again.error();
 }
 
-Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
-                                 const GetIdentities& identities, FileSystem& files,
-                                 const std::string& path, const Clock& clock, TimePoint deadline,
-                                 const Choose& choose) {
+// Nullopt: it is outdated.
+Result<std::optional<Downloaded>> download_once(const RestoreConfig& config, Storage& storage,
+                                                const GetIdentities& identities, FileSystem& files,
+                                                const std::string& path, const Clock& clock,
+                                                TimePoint deadline, const Choose& choose) {
   const Result<std::string> name = choose(config, storage);
   if (!name.ok()) return name.error();
   const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreateOrTruncate);
@@ -83,9 +83,10 @@ Result<Downloaded> download_once(const RestoreConfig& config, Storage& storage,
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
   // A cluster that does not know its origin may never store a backup there.
   if (!last.ok() && is_temporary(last.error())) return last.error();
-  if (!last.ok() || !*last) return Downloaded{*bytes, std::nullopt};
-  RETURN_IF_ERROR(check_is_current(config, storage, *name, **last, choose));
-  return Downloaded{*bytes, origin_of(**last)};
+  if (!last.ok() || !*last) return std::optional(Downloaded{*bytes, std::nullopt});
+  const Result<bool> is_usable = is_current(config, storage, *name, **last, choose);
+  if (!is_usable.ok()) return is_usable.error();
+  return *is_usable ? std::optional(Downloaded{*bytes, origin_of(**last)}) : std::nullopt;
 }
 
 }  // namespace
@@ -134,12 +135,18 @@ Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
 Result<Downloaded> download(const RestoreConfig& config, Storage& storage,
                             const GetIdentities& identities, FileSystem& files, const Clock& clock,
                             Sleeper& sleeper, const std::string& path, const Choose& choose) {
-  const TimePoint deadline = later(clock.now(), config.timeout);
+  TimePoint deadline = later(clock.now(), config.timeout);
   for (Nanos pause = kPauseMin;; pause = std::min(2 * pause, kPauseMax)) {
-    Result<Downloaded> done =
+    const Result<std::optional<Downloaded>> done =
         download_once(config, storage, identities, files, path, clock, deadline, choose);
-    if (done.ok() || !is_temporary(done.error())) return done;
-    if (clock.now() + pause >= deadline || !sleeper.sleep(pause)) return done;
+    if (done.ok()) {
+      if (const std::optional<Downloaded>& current = *done) return *current;
+      log("downloader", "another cluster has stored a backup meanwhile, downloading that one");
+      deadline = later(clock.now(), config.timeout);
+      continue;
+    }
+    if (!is_temporary(done.error()) || clock.now() + pause >= deadline || !sleeper.sleep(pause))
+      return done.error();
     log("downloader", "cannot download from {} yet, trying again: {}", text_of(config.place),
         done.error().text());
   }

@@ -117,7 +117,10 @@ TEST_F(RestoreTest, BeginsAgainIfAnotherClusterStoresABackupMeanwhile) {
   storage_.on_get = [this] { storage_.objects["20260102000000_db"] = "second"; };
   EXPECT_EQ(fetch({}, true), "first") << "a slow download must end, although its cluster goes on";
   storage_.descriptions["20260103000000_db"].version = {1, "d"};
-  storage_.on_get = [this] { storage_.objects["20260103000000_db"] = "third"; };
+  storage_.on_get = [this] {
+    storage_.objects["20260103000000_db"] = "third";
+    clock_.advance(RestoreConfig().timeout);
+  };
   EXPECT_EQ(fetch({}, true), "third");
   EXPECT_EQ(fetch(parse_time("2026-01-01T12:00:00Z")), "first");
 }
