@@ -34,13 +34,13 @@
 #include <variant>
 #include <vector>
 
-// These include most of the headers that ten or more unity files use. More would not save time, and
-// a change to any header in here compiles everything again.
-#include "cluster/forwarding/forwarder.h"
-#include "cluster/peer/routes.h"
+// A change to any header in here compiles everything again, so only those that rarely change belong
+// here. These include most of the ones that ten or more unity files use.
 #include "common/base/duration.h"
+#include "common/base/file_system.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
+#include "common/base/pause.h"
 #include "common/base/text.h"
-#include "services/history/replayer.h"
-#include "storage/replica/store.h"
+#include "common/net/client.h"
+#include "common/net/message.h"

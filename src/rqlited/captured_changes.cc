@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "services/cdc/table_filter.h"
 #include "services/undo/commit/staging.h"
+#include "storage/replica/store_options.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {

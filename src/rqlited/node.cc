@@ -30,6 +30,7 @@
 #include "storage/replica/members/identity.h"
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/sqlite/files/entry_vfs.h"
 #include "storage/sqlite/files/extension_folder.h"
 #include "storage/sqlite/maintenance.h"

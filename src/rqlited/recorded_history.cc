@@ -6,6 +6,9 @@
 #include "common/base/duration.h"
 #include "common/base/spare_space.h"
 #include "rqlited/version.h"
+#include "storage/replica/data_directory.h"
+#include "storage/replica/store_options.h"
+#include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::rqlited {
 

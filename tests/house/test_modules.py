@@ -78,6 +78,22 @@ def test_modules_include_exactly_what_they_declare():
         assert included[module] - {module} == set(uses), module
 
 
+def test_other_modules_do_not_see_how_entries_are_applied():
+    """Or each change there would compile them again."""
+    included = {name: [] for name in SOURCES}
+    for name, _, quote, header in includes():
+        if quote == '"':
+            included[name].append(f"src/{header}")
+    included["cmake/precompiled.h"] = ["src/" + each for each in re.findall('"(.*\\.h)"', text("cmake/precompiled.h"))]
+    paths = [[name] for name in included if not name.startswith("src/storage/replica/")]
+    seen = set()
+    while paths:
+        path = paths.pop()
+        assert not path[-1].startswith("src/storage/replica/apply/"), " includes ".join(path)
+        paths += [path + [each] for each in included[path[-1]] if each not in seen]
+        seen.update(included[path[-1]])
+
+
 def test_own_headers_are_included_by_path_from_src():
     missing = [f"{name}:{number}: {header}" for name, number, quote, header in includes()
                if quote == '"' and f"src/{header}" not in FILES]

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::http {

@@ -9,6 +9,7 @@
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/json/dates.h"
+#include "storage/replica/store_options.h"
 #include "storage/sqlite/extensions.h"
 
 namespace rqlite::monitoring {

@@ -6,6 +6,7 @@
 
 #include "cluster/forwarding/forwarder.h"
 #include "cluster/peer/peer_protocol.h"
+#include "storage/replica/consensus.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::forwarding {

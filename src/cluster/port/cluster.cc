@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/random.h"
 #include "common/net/socket.h"
+#include "storage/replica/integrity.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::port {

@@ -12,8 +12,12 @@
 #include "cluster/peer/snapshot_fetch.h"
 #include "cluster/peer/snapshot_source.h"
 #include "cluster/port/own_pass.h"
+#include "storage/replica/data_directory.h"
+#include "storage/replica/inbox.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_report.h"
 #include "storage/replica/write.h"
+#include "storage/snapshot/set_aside.h"
 
 namespace rqlite::port {
 

@@ -15,7 +15,9 @@
 #include "common/base/memory_limit.h"
 #include "common/base/text_encoding.h"
 #include "rqlited/version.h"
+#include "storage/replica/consensus.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 
 namespace rqlite::rqlited {
 

@@ -12,6 +12,7 @@
 #include "common/base/result.h"
 #include "rqlited/flags/options.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/snapshot/database_files.h"
 
 namespace rqlite::rqlited {

@@ -14,8 +14,10 @@
 #include "rqlited/start/readiness_wait.h"
 #include "rqlited/start/suspicion.h"
 #include "services/history/stored_intervals.h"
+#include "storage/replica/integrity.h"
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::rqlited {

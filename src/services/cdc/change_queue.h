@@ -14,7 +14,7 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "services/cdc/change_record.h"
-#include "storage/replica/apply/change_sink.h"
+#include "storage/replica/change_sink.h"
 
 namespace rqlite::cdc {
 

@@ -10,7 +10,9 @@
 #include "services/archive/replay.h"
 #include "services/backup/restore.h"
 #include "services/backup/succession.h"
+#include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
+#include "storage/sqlite/files/file_check.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::restore {

@@ -7,6 +7,8 @@
 #include "cluster/peer/peer_protocol.h"
 #include "services/backup/succession.h"
 #include "services/restore/store_copy.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::restore {

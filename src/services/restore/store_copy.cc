@@ -7,7 +7,10 @@
 #include "common/base/file_system.h"
 #include "common/base/pause.h"
 #include "common/base/thread.h"
+#include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
+#include "storage/snapshot/frozen_main.h"
 #include "storage/sqlite/files/file_check.h"
 #include "storage/sqlite/maintenance.h"
 

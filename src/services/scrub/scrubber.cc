@@ -13,6 +13,7 @@
 #include "common/base/pause.h"
 #include "services/scrub/scrub_verdict.h"
 #include "storage/execution/scrub_header.h"
+#include "storage/replica/integrity.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::scrub {

@@ -10,7 +10,6 @@
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
-#include "storage/replica/propose/replacer.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/frozen_main.h"
@@ -25,6 +24,7 @@ class ApplyThread;
 class ClusterView;
 class Consensus;
 class Proposer;
+class Replacer;
 
 // Handles the database as a file: snapshots, backups and loads.
 //

@@ -7,6 +7,7 @@
 #include "storage/replica/members/cluster_member.h"
 #include "storage/replica/propose/proposer.h"
 #include "storage/replica/propose/resource_gauge.h"
+#include "storage/replica/reads/reads.h"
 #include "storage/replica/reads/staleness.h"
 
 namespace rqlite::replica {
@@ -17,6 +18,34 @@ namespace {
 constexpr std::chrono::seconds kConfirmTimeout{3};
 
 }  // namespace
+
+class Database::LogForReads final : public Reads::Log {
+ public:
+  explicit LogForReads(Database& database) : database_(database), parts_(database.parts_) {}
+
+  void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override {
+    parts_.consensus.read(std::move(reads));
+  }
+  void put_barrier(std::unique_ptr<WriteCallback> callback) override {
+    database_.write({}, std::move(callback));
+  }
+  bool lags_by_more_than(std::chrono::nanoseconds age) override {
+    return parts_.staleness.exceeds(age, parts_.applied.readable(), parts_.clock.now());
+  }
+  raft::Term applied_term() override { return parts_.machine.now().term; }
+
+ private:
+  Database& database_;
+  const Parts& parts_;
+};
+
+Database::Database(const Parts& parts)
+    : parts_(parts),
+      log_for_reads_(std::make_unique<LogForReads>(*this)),
+      reads_(std::make_unique<Reads>(*log_for_reads_, parts.view, parts.readers, parts.applied,
+                                     parts.clock)) {}
+
+Database::~Database() = default;
 
 Status Database::may_write() {
   RETURN_IF_ERROR(parts_.proposer.may_write());
@@ -50,7 +79,7 @@ Nanos Database::time_limit_of(command::UserView user, Nanos timeout) const {
   return parts_.proposer.time_limit_of(user, timeout);
 }
 
-void Database::cancel(const LongWrites::Match& match, std::function<void(Result<bool>)> then) {
+void Database::cancel(const Match& match, std::function<void(Result<bool>)> then) {
   if (Status status = parts_.view.leads(); !status.ok()) return then(status);
   const bool is_found = parts_.proposer.long_writes().cancel(
       match, [then](const Status& status) { status.ok() ? then(true) : then(status); });
@@ -87,8 +116,10 @@ void Database::query(execution::Query query, std::unique_ptr<execution::QuerySin
   if (query.level != execution::Level::kNone && parts_.member.is_damaged()) {
     return sink->finished({Code::kUnavailable, "the database of this node is being replaced"}, {});
   }
-  reads_.query(std::move(query), std::move(sink));
+  reads_->query(std::move(query), std::move(sink));
 }
+
+bool Database::is_fresh(Nanos age) { return reads_->is_fresh(age, /*is_strict=*/true); }
 
 void Database::on_writer(WriterJob job) {
   parts_.apply_thread.run_between([job = std::move(job)](const Result<Machine*>& machine) {
@@ -105,6 +136,31 @@ void Database::take_view(OnView then) {
   });
 }
 
+std::uint64_t Database::past_bytes() const { return parts_.snapshotter.past_bytes(); }
+
+raft::Index Database::applied_index() { return parts_.applied.value(); }
+
+void Database::when_applied(raft::Index index, std::chrono::nanoseconds timeout,
+                            UniqueFunction<void(const Status&)> then) {
+  parts_.applied.when(index, later(parts_.clock.now(), timeout), std::move(then));
+}
+
+void Database::when_readable(raft::Index index, std::chrono::nanoseconds timeout,
+                             UniqueFunction<void(const Status&)> then) {
+  parts_.applied.when_readable(index, later(parts_.clock.now(), timeout), std::move(then));
+}
+
+void Database::when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                        UniqueFunction<void(const Status&)> then) {
+  parts_.applied.when_or_stopping(index, later(parts_.clock.now(), timeout), std::move(then));
+}
+
+void Database::when_readable_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
+                                         UniqueFunction<void(const Status&)> then) {
+  parts_.applied.when_readable_or_stopping(index, later(parts_.clock.now(), timeout),
+                                           std::move(then));
+}
+
 dedup::QueueSessions::Verdict Database::verdict(std::uint64_t number) {
   dedup::QueueSessions::Verdict known = parts_.outcomes.verdict(parts_.member.raft_id(), number);
   if (known.state != dedup::QueueSessions::Verdict::State::kUnknown) return known;
@@ -112,24 +168,19 @@ dedup::QueueSessions::Verdict Database::verdict(std::uint64_t number) {
   return parts_.outcomes.verdict(parts_.member.node_id(), number);
 }
 
+dedup::QueueSessions::Verdict Database::verdict(std::string_view node_id, std::uint64_t number) {
+  return parts_.outcomes.verdict(node_id, number);
+}
+
+std::vector<dedup::QueueSessions::FailedRequest> Database::last_failures(std::string_view node_id,
+                                                                         std::size_t count) {
+  return parts_.outcomes.last_failures(node_id, count);
+}
+
 Resources Database::resources() {
   Resources now = parts_.gauge.measure(parts_.machine);
   now.is_majority_full = parts_.consensus.is_majority_full();
   return now;
 }
-
-void Database::confirm(std::vector<std::unique_ptr<raft::Read>> reads) {
-  parts_.consensus.read(std::move(reads));
-}
-
-void Database::put_barrier(std::unique_ptr<WriteCallback> callback) {
-  write({}, std::move(callback));
-}
-
-bool Database::lags_by_more_than(std::chrono::nanoseconds age) {
-  return parts_.staleness.exceeds(age, parts_.applied.readable(), parts_.clock.now());
-}
-
-raft::Term Database::applied_term() { return parts_.machine.now().term; }
 
 }  // namespace rqlite::replica

@@ -15,32 +15,38 @@
 #include "common/base/result.h"
 #include "common/base/status.h"
 #include "common/base/unique_function.h"
-#include "storage/dedup/client_sessions.h"
 #include "storage/dedup/queue_sessions.h"
 #include "storage/execution/query.h"
 #include "storage/execution/reader_pool.h"
 #include "storage/execution/slow_log.h"
-#include "storage/execution/writer.h"
 #include "storage/raft/types.h"
-#include "storage/replica/members/cluster_view.h"
-#include "storage/replica/propose/long_writes.h"
 #include "storage/replica/propose/resources.h"
 #include "storage/replica/propose/write_gate.h"
-#include "storage/replica/reads/applied_index.h"
-#include "storage/replica/reads/reads.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/past.h"
-#include "storage/snapshot/snapshotter.h"
 #include "storage/sqlite/connection.h"
+
+namespace rqlite::dedup {
+class ClientSessions;
+}
+namespace rqlite::execution {
+class Writer;
+}
+namespace rqlite::snapshot {
+class Snapshotter;
+}
 
 namespace rqlite::replica {
 
+class AppliedIndex;
 class Applier;
 class ApplyThread;
 class ClusterMember;
+class ClusterView;
 class Consensus;
 class Machine;
 class Proposer;
+class Reads;
 class ResourceGauge;
 class Staleness;
 
@@ -48,7 +54,7 @@ class Staleness;
 // requests while the cluster awaits its backup, and does not forward anything to the leader.
 //
 // Threads: any. Callbacks run on the store's threads and must not block.
-class Database final : private Reads::Log {
+class Database final {
  public:
   // Borrowed from the store, which says what remains usable after it has closed.
   struct Parts {
@@ -69,8 +75,8 @@ class Database final : private Reads::Log {
     const execution::SlowLog& slow_log;
     const Clock& clock;
   };
-  explicit Database(const Parts& parts)
-      : parts_(parts), reads_(*this, parts.view, parts.readers, parts.applied, parts.clock) {}
+  explicit Database(const Parts& parts);
+  ~Database();
 
   // Why this node cannot take writes now: ok, kNotLeader, kNoLeader, kUnavailable or kDiskFull.
   [[nodiscard]] Status may_write();
@@ -100,7 +106,8 @@ class Database final : private Reads::Log {
 
   // Cancels the long write that runs on this leader, if it matches, and calls `then` once its
   // client is told. False: none matches.
-  void cancel(const LongWrites::Match& match, std::function<void(Result<bool>)> then);
+  using Match = std::function<bool(raft::Index index, BytesView request)>;  // as in LongWrites
+  void cancel(const Match& match, std::function<void(Result<bool>)> then);
 
   // The lower of `timeout` and the limit for the writes of `user`. Zero or less: there is none.
   [[nodiscard]] Nanos time_limit_of(command::UserView user, Nanos timeout) const;
@@ -108,7 +115,7 @@ class Database final : private Reads::Log {
   // Runs a query; a short one of level none or weak runs on the calling thread.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   // Whether this node leads, or has applied all that was committed more than `age` ago.
-  [[nodiscard]] bool is_fresh(Nanos age) { return reads_.is_fresh(age, /*is_strict=*/true); }
+  [[nodiscard]] bool is_fresh(Nanos age);
   // Calls `then`, on this thread or one of the store's, with whether the request's statements only
   // read. If one does not compile, the answer is false.
   void find_out_if_reads(BytesView batch, std::function<void(bool reads)> then) {
@@ -125,45 +132,32 @@ class Database final : private Reads::Log {
   using OnView = std::function<void(Result<std::unique_ptr<snapshot::View>>)>;
   void take_view(OnView then);
   // The memory for overwritten pages that views still need.
-  [[nodiscard]] std::uint64_t past_bytes() const { return parts_.snapshotter.past_bytes(); }
+  [[nodiscard]] std::uint64_t past_bytes() const;
 
   // The last index that is applied here.
-  [[nodiscard]] raft::Index applied_index() { return parts_.applied.value(); }
+  [[nodiscard]] raft::Index applied_index();
   // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
   void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                    UniqueFunction<void(const Status&)> then) {
-    parts_.applied.when(index, later(parts_.clock.now(), timeout), std::move(then));
-  }
+                    UniqueFunction<void(const Status&)> then);
   // The same for a read at a committed index. See AppliedIndex::when_readable().
   void when_readable(raft::Index index, std::chrono::nanoseconds timeout,
-                     UniqueFunction<void(const Status&)> then) {
-    parts_.applied.when_readable(index, later(parts_.clock.now(), timeout), std::move(then));
-  }
+                     UniqueFunction<void(const Status&)> then);
   // The same as when_applied() for an index that a client has named, and that may never come: also
   // calls `then`, with kUnavailable, once the node begins to stop.
   void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                UniqueFunction<void(const Status&)> then) {
-    parts_.applied.when_or_stopping(index, later(parts_.clock.now(), timeout), std::move(then));
-  }
+                                UniqueFunction<void(const Status&)> then);
 
   void when_readable_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                 UniqueFunction<void(const Status&)> then) {
-    parts_.applied.when_readable_or_stopping(index, later(parts_.clock.now(), timeout),
-                                             std::move(then));
-  }
+                                 UniqueFunction<void(const Status&)> then);
 
   // The outcome of request `number` of this node's queue.
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number);
   // The same for the queue of the node that is, or was, known to the cluster as `node_id`.
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::string_view node_id,
-                                                      std::uint64_t number) {
-    return parts_.outcomes.verdict(node_id, number);
-  }
+                                                      std::uint64_t number);
   // The latest failed requests of that node's queue.
   [[nodiscard]] std::vector<dedup::QueueSessions::FailedRequest> last_failures(
-      std::string_view node_id, std::size_t count) {
-    return parts_.outcomes.last_failures(node_id, count);
-  }
+      std::string_view node_id, std::size_t count);
 
   // For callers that open connections of their own.
   [[nodiscard]] Resources resources();
@@ -172,23 +166,19 @@ class Database final : private Reads::Log {
   }
   [[nodiscard]] const execution::SlowLog& slow_log() const { return parts_.slow_log; }
 
-  // For the store, which reports on the reads and ends them. See Reads.
-  [[nodiscard]] Reads::Report reads_report() const { return reads_.report(); }
-  void stop_reads() { reads_.stop(); }
+  // For the store, which reports on the reads and ends them.
+  [[nodiscard]] Reads& reads() { return *reads_; }
 
  private:
+  class LogForReads;
+
   // Whether this leader takes no requests, because the cluster awaits its backup. If so, `callback`
   // has failed.
   bool refuses(const Bytes& batch, WriteCallback& callback);
 
-  // Reads::Log
-  void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
-  void put_barrier(std::unique_ptr<WriteCallback> callback) override;
-  bool lags_by_more_than(std::chrono::nanoseconds age) override;
-  raft::Term applied_term() override;
-
   const Parts parts_;
-  Reads reads_;
+  const std::unique_ptr<LogForReads> log_for_reads_;
+  const std::unique_ptr<Reads> reads_;
 };
 
 }  // namespace rqlite::replica

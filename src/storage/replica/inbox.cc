@@ -8,6 +8,7 @@
 
 #include "common/base/check.h"
 #include "storage/raft/message.h"
+#include "storage/replica/apply/applier.h"
 #include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::replica {

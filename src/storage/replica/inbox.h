@@ -5,7 +5,6 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "storage/raft/types.h"
-#include "storage/replica/apply/applier.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/members/cluster_view.h"
 #include "storage/replica/reads/applied_index.h"
@@ -14,6 +13,8 @@
 #include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::replica {
+
+class Applier;
 
 // Takes the Raft messages and the snapshots that other members send to this node.
 //

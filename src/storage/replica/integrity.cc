@@ -4,8 +4,13 @@
 #include <fmt/ranges.h>
 
 #include "common/base/log.h"
+#include "storage/replica/propose/proposer.h"
 
 namespace rqlite::replica {
+
+void Integrity::scrub(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback) {
+  parts_.proposer.put(step, std::move(callback));
+}
 
 void Integrity::replace_damaged(std::vector<std::string> tables) {
   log("store",

@@ -11,11 +11,12 @@
 #include "storage/replica/consensus.h"
 #include "storage/replica/damage.h"
 #include "storage/replica/members/cluster_view.h"
-#include "storage/replica/propose/proposer.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::replica {
+
+class Proposer;
 
 // This node's part in a scrub: computes digests of its rows, and has its database replaced if they
 // differ from those of the other members.
@@ -37,9 +38,7 @@ class Integrity {
 
   // Makes each member compute a digest of some rows as of the same entry. when_scrubbed() returns
   // this node's digest.
-  void scrub(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback) {
-    parts_.proposer.put(step, std::move(callback));
-  }
+  void scrub(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback);
   void when_scrubbed(raft::Index at, execution::ScrubReader::Then then) {
     parts_.scrub_reader.when_read(at, std::move(then));
   }

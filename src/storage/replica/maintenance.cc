@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "storage/command/request.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::replica {

@@ -10,7 +10,7 @@
 #include "storage/command/command.h"
 #include "storage/raft/members.h"
 #include "storage/replica/members/identity.h"
-#include "storage/replica/store.h"
+#include "storage/replica/store_parts.h"
 #include "storage/snapshot/direct_access.h"
 #include "storage/snapshot/recovery.h"
 #include "storage/sqlite/extensions.h"
@@ -62,25 +62,17 @@ void leave_database(const snapshot::DatabaseFiles& paths, SlotFile& slot, raft::
 
 }  // namespace
 
-Store::Store(Options options, FileSystem& files, const Clock& clock)
+Store::Parts::Parts(Store& store, Options options, FileSystem& files, const Clock& clock)
     : options_(std::move(options)),
+      store_(store),
       files_(files),
       clock_(clock),
       paths_(options_.directory),
       set_aside_(files, paths_, options_.connection.base_vfs, options_.connection.extensions),
       view_(clock) {}
 
-Store::~Store() { close(0s); }
-
-Result<std::unique_ptr<Store>> Store::open(Options options, FileSystem& files, const Clock& clock,
-                                           std::optional<snapshot::DirectoryLock> lock) {
-  std::unique_ptr<Store> store(new Store(std::move(options), files, clock));
-  if (lock) store->lock_.emplace(std::move(*lock));
-  if (Status status = store->start(); !status.ok()) return status;
-  return store;
-}
-
-Status Store::start() {
+Status Store::Parts::start(std::optional<snapshot::DirectoryLock> held) {
+  if (held) lock_.emplace(std::move(*held));
   RETURN_IF_ERROR(files_.make_directories(paths_.raft()));
   if (!lock_) {
     Result<snapshot::DirectoryLock> lock = snapshot::DirectoryLock::take(paths_.lock());
@@ -115,7 +107,7 @@ Status Store::start() {
   return {};
 }
 
-Status Store::open_writer(const snapshot::SnapshotRecord& record) {
+Status Store::Parts::open_writer(const snapshot::SnapshotRecord& record) {
   for (const std::string& extension : options_.connection.extensions) {
     RETURN_IF_ERROR(sqlite::check_shared_library(files_, extension)
                         .with_context("failed to create on-disk database"));
@@ -141,7 +133,7 @@ Status Store::open_writer(const snapshot::SnapshotRecord& record) {
   return {};
 }
 
-Status Store::open_snapshotter(const snapshot::SnapshotRecord& record) {
+Status Store::Parts::open_snapshotter(const snapshot::SnapshotRecord& record) {
   Result<std::unique_ptr<snapshot::Snapshotter>> snapshotter = snapshot::Snapshotter::open(
       {files_, helper_, copier_, *writer_, *snapshot_slot_, outcomes_, *journal_, clock_,
        [this] { apply_thread_->wake(); },
@@ -158,7 +150,7 @@ Status Store::open_snapshotter(const snapshot::SnapshotRecord& record) {
   return {};
 }
 
-void Store::start_applying(const snapshot::SnapshotRecord& record) {
+void Store::Parts::start_applying(const snapshot::SnapshotRecord& record) {
   machine_ = std::make_unique<Machine>(
       *writer_, *snapshotter_, set_aside_, applied_, outcomes_, record, raft_id_,
       Machine::Options{.level_max = options_.level_max,
@@ -183,7 +175,7 @@ void Store::start_applying(const snapshot::SnapshotRecord& record) {
   apply_watch_ = std::make_unique<ApplyWatch>(writer_->running(), clock_, options_.write_timeout);
 }
 
-void Store::open_readers() {
+void Store::Parts::open_readers() {
   readers_ = std::make_unique<execution::ReaderPool>(
       execution::ReaderPool::Options{.path = paths_.main(),
                                      .connection = options_.connection,
@@ -196,7 +188,7 @@ void Store::open_readers() {
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
 }
 
-void Store::watch_applying() {
+void Store::Parts::watch_applying() {
   while (watch_pause_.sleep(ApplyWatch::kInterval)) {
     applier_->expire_waiting();
     proposer_->long_writes().look();
@@ -205,7 +197,7 @@ void Store::watch_applying() {
   }
 }
 
-Result<snapshot::SnapshotRecord> Store::recover() {
+Result<snapshot::SnapshotRecord> Store::Parts::recover() {
   Result<snapshot::SnapshotRecord> record =
       recover_database(files_, paths_, *snapshot_slot_, options_.connection.base_vfs);
   if (!record.ok() || !options_.recovery) return record;
@@ -227,13 +219,13 @@ Result<snapshot::SnapshotRecord> Store::recover() {
 
 // With a damaged record the store falls back to the previous one, whose files may be gone. Then the
 // missing file is not the real cause.
-Status Store::blame_snapshot_slot(const Status& why) const {
+Status Store::Parts::blame_snapshot_slot(const Status& why) const {
   const std::optional<std::uint64_t> at = snapshot_slot_->damaged_at();
   if (why.code() != Code::kFailed || !at) return why;
   return why.with_context(fmt::format("{} is corrupt at byte {}", paths_.snapshot(), *at));
 }
 
-Status Store::clear_scratch() {
+Status Store::Parts::clear_scratch() {
   RETURN_IF_ERROR(files_.make_directories(paths_.set_aside()));
   RETURN_IF_ERROR(files_.make_directories(paths_.scratch()));
   Result<std::vector<std::string>> left = files_.list(paths_.scratch());
@@ -244,7 +236,7 @@ Status Store::clear_scratch() {
   return {};
 }
 
-Status Store::found_if_new() {
+Status Store::Parts::found_if_new() {
   Result<raft::RaftId> id = read_or_make_raft_id(files_, paths_);
   if (!id.ok()) return id.error();
   raft_id_ = *id;
@@ -271,7 +263,7 @@ Status Store::found_if_new() {
   return snapshot_slot_->replace(encode_snapshot_record(record));
 }
 
-Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
+Status Store::Parts::start_consensus(const snapshot::SnapshotRecord& record) {
   Consensus::Options options = options_.consensus;
   options.id = raft_id_;
   options.log_directory = paths_.log();
@@ -297,7 +289,7 @@ Status Store::start_consensus(const snapshot::SnapshotRecord& record) {
   return {};
 }
 
-void Store::make_parts(const snapshot::SnapshotRecord& record) {
+void Store::Parts::make_parts(const snapshot::SnapshotRecord& record) {
   Proposer::Log& own = *this;
   proposer_ = std::make_unique<Proposer>(own, view_, options_.time_limit_of, clock_,
                                          options_.connection.foreign_keys);
@@ -320,7 +312,7 @@ void Store::make_parts(const snapshot::SnapshotRecord& record) {
                                     options_.slow_log, clock_});
 }
 
-void Store::take_last_snapshot(std::chrono::nanoseconds timeout) {
+void Store::Parts::take_last_snapshot(std::chrono::nanoseconds timeout) {
   if (!apply_thread_->stalled().ok()) return;
   const Awaited<snapshot::Snapshotter::Outcome> taken;
   snapshotter_->request(taken.taker());
@@ -330,7 +322,12 @@ void Store::take_last_snapshot(std::chrono::nanoseconds timeout) {
   }
 }
 
-void Store::close(std::chrono::nanoseconds timeout) {
+void Store::Parts::begin_stop() {
+  apply_watch_->begin_stop();
+  applied_.begin_stop();
+}
+
+void Store::Parts::close(std::chrono::nanoseconds timeout) {
   if (!apply_thread_ || !consensus_) return;
   if (maintenance_) maintenance_->stop();
   is_closing_ = true;
@@ -338,7 +335,7 @@ void Store::close(std::chrono::nanoseconds timeout) {
   consensus_->stop();  // it remains, to refuse requests from threads that still run
   applier_->expect_no_entries();
   apply_thread_->wake();
-  database_->stop_reads();
+  database_->reads().stop();
   // Optional: saves the next start from replaying the log.
   if (timeout > 0s && !failed_) take_last_snapshot(timeout);
   apply_thread_->stop();

@@ -15,7 +15,9 @@
 #include "services/restore/service.h"
 #include "storage/command/request.h"
 #include "storage/replica/members/identity.h"
+#include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 
 namespace rqlite::deployments {
 namespace {

@@ -1,4 +1,4 @@
-#include "storage/replica/apply/change_sink.h"
+#include "storage/replica/change_sink.h"
 
 #include <gtest/gtest.h>
 #include <sqlite3.h>

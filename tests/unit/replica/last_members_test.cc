@@ -15,6 +15,7 @@
 #include "fakes/temporary_folder.h"
 #include "storage/raft/segment_log.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::replica {

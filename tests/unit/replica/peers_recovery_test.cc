@@ -14,6 +14,7 @@
 #include "storage/raft/members.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/snapshot/recovery.h"
 
 namespace rqlite::replica {

@@ -9,8 +9,12 @@
 #include "replica/promised_status.h"
 #include "replica/store_wire.h"
 #include "storage/command/request.h"
+#include "storage/replica/data_directory.h"
 #include "storage/replica/propose/replacer.h"
+#include "storage/replica/propose/write_proposal.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
+#include "storage/replica/store_report.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/files/entry_vfs.h"
 

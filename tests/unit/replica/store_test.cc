@@ -11,6 +11,11 @@
 #include "fakes/sim_vfs.h"
 #include "fakes/temporary_folder.h"
 #include "storage/command/request.h"
+#include "storage/replica/data_directory.h"
+#include "storage/replica/integrity.h"
+#include "storage/replica/store_options.h"
+#include "storage/replica/store_report.h"
+#include "storage/snapshot/snapshotter.h"
 
 namespace rqlite::replica {
 namespace {

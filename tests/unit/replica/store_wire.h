@@ -16,7 +16,12 @@
 #include "fakes/temporary_folder.h"
 #include "storage/raft/message.h"
 #include "storage/raft/transport.h"
+#include "storage/replica/consensus.h"
+#include "storage/replica/data_directory.h"
+#include "storage/replica/inbox.h"
 #include "storage/replica/store.h"
+#include "storage/snapshot/frozen_main.h"
+#include "storage/snapshot/set_aside.h"
 
 namespace rqlite::replica {
 

@@ -20,6 +20,7 @@
 #include "storage/command/request.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::requests {

@@ -16,6 +16,7 @@
 #include "storage/command/request.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 
 namespace rqlite::restore {
 namespace {

@@ -6,6 +6,7 @@
 
 #include "rqlited/flags/node_options.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
 
 namespace rqlite::rqlited {
 namespace {

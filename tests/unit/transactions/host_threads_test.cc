@@ -12,6 +12,8 @@
 #include "fakes/seeds.h"
 #include "fakes/temporary_folder.h"
 #include "storage/replica/store.h"
+#include "storage/replica/store_options.h"
+#include "storage/replica/store_report.h"
 #include "transactions/hosted_machine.h"
 
 namespace rqlite::transactions {

@@ -10,6 +10,7 @@
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/replica/database.h"
+#include "storage/replica/propose/long_writes.h"
 
 namespace rqlite::http {
 namespace {

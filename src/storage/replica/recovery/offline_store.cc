@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/replica/apply/machine.h"
+
 namespace rqlite::replica {
 namespace {
 
@@ -12,6 +14,16 @@ namespace {
 constexpr std::size_t kBatchBytes = 4 << 20;
 
 }  // namespace
+
+OfflineStore::OfflineStore(Options options, FileSystem& files, const snapshot::DatabaseFiles& paths,
+                           SlotFile& slot)
+    : options_(std::move(options)),
+      files_(files),
+      paths_(paths),
+      slot_(slot),
+      set_aside_(files, paths, options_.connection.base_vfs, options_.connection.extensions) {}
+
+OfflineStore::~OfflineStore() = default;
 
 Result<std::unique_ptr<OfflineStore>> OfflineStore::open(Options options, FileSystem& files,
                                                          const snapshot::DatabaseFiles& paths,
@@ -87,6 +99,8 @@ Status OfflineStore::apply_all() {
   }
   return machine_->end_log();
 }
+
+const snapshot::AppliedState& OfflineStore::applied() const { return machine_->now(); }
 
 Status OfflineStore::take_snapshot(const snapshot::AppliedState& as) {
   if (options_.observer != nullptr) options_.observer->before_new_cluster(as.state.cluster_id);

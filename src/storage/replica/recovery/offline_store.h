@@ -13,15 +13,19 @@
 #include "storage/execution/writer.h"
 #include "storage/raft/core.h"
 #include "storage/raft/segment_log.h"
-#include "storage/replica/apply/change_sink.h"
-#include "storage/replica/apply/machine.h"
+#include "storage/raft/state_machine.h"
+#include "storage/replica/change_sink.h"
 #include "storage/replica/reads/applied_index.h"
+#include "storage/replica/recovery/skipped_requests.h"
 #include "storage/snapshot/database_files.h"
+#include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/snapshotter.h"
 #include "storage/sqlite/extensions.h"
 
 namespace rqlite::replica {
+
+class Machine;
 
 // Opens the database and the log of a closed store, and applies the whole log, whether its entries
 // were committed or not. Afterwards the node must not act as a member, unless the result becomes a
@@ -45,6 +49,8 @@ class OfflineStore {
                                                     SlotFile& slot, const Clock& clock,
                                                     const snapshot::SnapshotRecord& record);
 
+  ~OfflineStore();
+
   // The last entry's index, or the snapshot's if the log is empty.
   [[nodiscard]] raft::Index last() const { return core_->status().last; }
 
@@ -52,7 +58,7 @@ class OfflineStore {
   Status apply_all();
 
   // The state as of the last applied entry.
-  [[nodiscard]] const snapshot::AppliedState& applied() const { return machine_->now(); }
+  [[nodiscard]] const snapshot::AppliedState& applied() const;
 
   // Takes a snapshot of the applied state with the metadata `as`, whose index and term must be
   // those of applied().
@@ -62,12 +68,7 @@ class OfflineStore {
 
  private:
   OfflineStore(Options options, FileSystem& files, const snapshot::DatabaseFiles& paths,
-               SlotFile& slot)
-      : options_(std::move(options)),
-        files_(files),
-        paths_(paths),
-        slot_(slot),
-        set_aside_(files, paths, options_.connection.base_vfs, options_.connection.extensions) {}
+               SlotFile& slot);
 
   Status open_database(const Clock& clock, const snapshot::SnapshotRecord& record);
   Status open_log(const snapshot::SnapshotRecord& record);
