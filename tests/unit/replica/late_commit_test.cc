@@ -49,7 +49,7 @@ class OpenRoundTest : public ::testing::Test, private Applier::Listener {
     empty_ = member_.dump();
     pass_on(batch("INSERT INTO t VALUES(1, zeroblob(400000))"));
     work();
-    ASSERT_TRUE(member_.machine().is_round_open());
+    ASSERT_EQ(member_.machine().phase(), Phase::kLateRound);
   }
 
   Bytes batch(const std::string& sql) const { return command_of({{.sql = {sql}}}, next_); }

@@ -75,6 +75,7 @@ class LongWritesTest : public ::testing::TestWithParam<std::size_t> {
       if (meanwhile_) meanwhile_();
       return false;
     };
+    if (machine().phase() != Phase::kOpenEntry) return;
     ASSERT_EQ(machine().run_ahead(must_stop).text(), "");
   }
   void apply_all() {
@@ -118,7 +119,7 @@ TEST_P(LongWritesTest, OpenEntryTakesEffectOnlyWithItsKeep) {
   write({{{"INSERT INTO t VALUES(2)"}}});
   ASSERT_EQ(log_.size(), 1u);
   apply_next();
-  EXPECT_TRUE(machine().has_run_ahead());
+  EXPECT_EQ(machine().phase(), Phase::kRanAhead);
   EXPECT_EQ(rows(), "");
   EXPECT_EQ(told_, Told());
   EXPECT_FALSE(cancel());
@@ -146,6 +147,7 @@ TEST_P(LongWritesTest, EndOfTheLogDropsAnOpenEntry) {
   write({{{kAddsSlowly}}});
   apply_next();
   apply_next();
+  ASSERT_TRUE(machine().undo_run_ahead().ok());
   ASSERT_TRUE(machine().end_log().ok());
   EXPECT_EQ(machine().now().index.next(), last_);
   EXPECT_EQ(rows(), "");

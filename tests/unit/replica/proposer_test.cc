@@ -57,7 +57,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   // Applies the next entry, or runs the jobs that wait. False: there is neither.
   bool step() {
     Machine& machine = node_.machine();
-    if (!machine.has_run_ahead() && !jobs_.empty()) {
+    if (is_between_rounds(machine.phase()) && !jobs_.empty()) {
       for (const Applier::Job& job : std::exchange(jobs_, {})) job(&machine);
       return true;
     }
@@ -69,7 +69,9 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
     log_.pop_front();
     entries.front().proposal->committed();
     EXPECT_EQ(machine.apply(std::move(entries)).text(), "");
-    EXPECT_EQ(machine.run_ahead([] { return false; }).text(), "");
+    if (machine.phase() == Phase::kOpenEntry) {
+      EXPECT_EQ(machine.run_ahead([] { return false; }).text(), "");
+    }
     return true;
   }
   // Fails the entries that are not applied yet, as the end of a term does.
@@ -177,7 +179,7 @@ TEST_F(ProposerTest, OpenEntryThatWillNotBeAdmittedDoesNotRun) {
   finish();
   proposer_->write(batch_of({{{kLongInsert}}}), {{1, 5000, 5001}}, tell());
   ASSERT_TRUE(step() && step());
-  EXPECT_FALSE(node_.machine().has_run_ahead());
+  EXPECT_NE(node_.machine().phase(), Phase::kRanAhead);
   finish();
   EXPECT_EQ(told_, (Told{"ok", "a batch before it is missing"}));
 }

@@ -234,12 +234,16 @@ void SimDatabase::run_between(replica::Applier::Job job) {
 
 // Other threads ask for jobs at any time, also when the applier has just left a round open.
 void SimDatabase::on_look() {
-  if (machine_->is_in_transaction() && world_.random.chance(0.02))
+  if (!is_between_rounds(machine_->phase()) && world_.random.chance(0.02))
     run_between([](const Result<replica::Machine*>&) {});
 }
 
 void SimDatabase::expect_no_transaction(const char* what) {
-  if (!machine_ || !machine_->is_in_transaction()) return;
+  if (!machine_ || !writer_->is_open()) return;
+  // Between two rounds of one call, the machine still has the phase from before.
+  const bool has_run_ahead =
+      machine_->phase() == replica::Phase::kRanAhead && machine_->open_entry();
+  if (writer_->connection().is_autocommit() && !has_run_ahead) return;
   world_.checker.fail(
       fmt::format("{} on {} while the writer has an open transaction", what, id_.value()));
 }
@@ -321,18 +325,18 @@ Status SimDatabase::work() {
 void SimDatabase::work_on_applier() {
   if (must_arrive_) finish_helper();  // which a load would wait for
   const bool was_stalled = !applier_->stalled().ok();
-  const bool had_run_ahead = machine_->has_run_ahead();
-  const bool was_open = machine_->is_round_open();
+  using enum replica::Phase;
+  const replica::Phase phase = machine_->phase();
   const raft::Index before = index();
   const bool took_snapshot = takes_snapshot();
   const bool is_snapshot_due = machine_->snapshots_due() <= world_.clock.now();
   (void)applier_->work();
-  if (was_open && machine_->is_round_open() && index() == before) {
+  if (phase == kLateRound && machine_->phase() == kLateRound && index() == before) {
     if (took_snapshot || is_snapshot_due) world_.figures.snapshots_in_late_rounds++;
     if (!took_snapshot && takes_snapshot()) expect_no_transaction("a snapshot begins");
   }
-  if (was_open && !machine_->is_round_open()) world_.figures.late_commits++;
-  if (!had_run_ahead && machine_->has_run_ahead()) world_.figures.runs_ahead++;
+  if (phase == kLateRound && machine_->phase() != kLateRound) world_.figures.late_commits++;
+  if (phase != kRanAhead && machine_->phase() == kRanAhead) world_.figures.runs_ahead++;
   work_due_ = applier_->due();
   if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
   if (snapshotter_->writes_resume_at() > world_.clock.now()) world_.figures.pauses++;

@@ -64,7 +64,8 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
 void Applier::apply_inline() {
   if (!machine_mutex_.try_lock()) return;
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.open_entry() || machine_.is_round_open()) return;  // jobs may wait for its end
+  if (machine_.open_entry() || machine_.phase() == Phase::kLateRound)
+    return;  // jobs may wait for its end
   std::vector<raft::Committed> entry;
   {
     MutexLock lock(mutex_);
@@ -84,12 +85,13 @@ void Applier::apply_inline() {
   is_lent_ = false;
   // work() retries or reports what has failed, takes snapshots, and ends what is open.
   if (!status.ok()) unfinished_ = status;
-  if (needs_snapshot || machine_.open_entry() || machine_.is_round_open()) expects_work_ = true;
+  if (needs_snapshot || machine_.open_entry() || machine_.phase() == Phase::kLateRound)
+    expects_work_ = true;
 }
 
 void Applier::note_applied(TimePoint began) {
   last_took_ns_ = (clock_.now() - began).count();
-  if (!machine_.is_round_open()) listener_.on_applied(machine_.now().index);
+  if (machine_.phase() != Phase::kLateRound) listener_.on_applied(machine_.now().index);
 }
 
 bool Applier::has_work() {
@@ -144,8 +146,9 @@ bool Applier::work() {
 
 bool Applier::work_on_machine() {
   MutexLock machine(machine_mutex_);
-  if (!machine_.is_round_open() && end_if_done()) {
-    (void)machine_.undo_run_ahead();  // the applier never uses the writer again
+  if (machine_.phase() != Phase::kLateRound && end_if_done()) {
+    if (machine_.phase() == Phase::kRanAhead)
+      (void)machine_.undo_run_ahead();  // the applier never uses the writer again
     machine_.tell_not_applied_yet("the node is stopping");
     run_jobs(refusal());
     return false;
@@ -156,17 +159,19 @@ bool Applier::work_on_machine() {
   // The listener would judge a database that is about to be replaced, and request another one.
   if (!is_asked) listener_.on_look();
   // If the request has come meanwhile, the next call commits the round first.
-  const bool installs = !machine_.is_round_open() && is_asked;
+  const bool installs = machine_.phase() != Phase::kLateRound && is_asked;
   if (is_held_up(status) && !installs && !is_stopping()) return true;
   // The snapshot also replaces entries that could not be applied.
   if (installs && (status.ok() || is_held_up(status))) status = install();
-  if (status.ok() && has_log_ended()) status = machine_.undo_run_ahead();
-  if (status.ok() && !machine_.is_in_transaction()) status = keep_house();
+  if (status.ok() && machine_.phase() == Phase::kRanAhead && has_log_ended())
+    status = machine_.undo_run_ahead();
+  if (status.ok() && is_between_rounds(machine_.phase())) status = keep_house();
   if (status.ok() && machine_.open_entry()) status = run_open_entry();
   if (status.ok()) {
     MutexLock lock(mutex_);
-    machine_due_ = machine_.has_run_ahead() ? TimePoint::max() : machine_.snapshots_due();
-    if (machine_.is_round_open()) machine_due_ = clock_.now() + kOpenRoundStep;
+    machine_due_ =
+        machine_.phase() == Phase::kRanAhead ? TimePoint::max() : machine_.snapshots_due();
+    if (machine_.phase() == Phase::kLateRound) machine_due_ = clock_.now() + kOpenRoundStep;
     writes_resume_at_ = machine_.writes_resume_at();
     return true;
   }
@@ -193,10 +198,10 @@ Status Applier::run_open_entry() {
     open_entry_ = machine_.open_entry();
     is_open_entry_lost_ = false;
   }
-  if (machine_.has_run_ahead()) return {};
+  if (machine_.phase() == Phase::kRanAhead) return {};
   const TimePoint began = clock_.now();
   const Status status = machine_.run_ahead([this] { return is_open_entry_lost_.load(); });
-  if (machine_.has_run_ahead()) last_took_ns_ = (clock_.now() - began).count();
+  if (machine_.phase() == Phase::kRanAhead) last_took_ns_ = (clock_.now() - began).count();
   return status;
 }
 
@@ -215,7 +220,7 @@ void Applier::expect_no_entries() {
 Status Applier::apply_waiting() {
   std::optional<Status> unfinished;
   std::vector<raft::Committed> entries;
-  const bool is_open = machine_.is_round_open();
+  const bool is_open = machine_.phase() == Phase::kLateRound;
   bool may_wait = !is_open || clock_.now() < machine_.commit_due();
   {
     MutexLock lock(mutex_);
@@ -233,7 +238,8 @@ Status Applier::apply_waiting() {
   if (!unfinished && entries.empty() && (!is_open || may_wait)) return {};
   if (unfinished && !is_held_up(*unfinished)) return *unfinished;
   // The machine has already spent time on the entries of an open transaction.
-  const TimePoint began = clock_.now() - (machine_.is_in_transaction() ? last_took() : Nanos(0));
+  const TimePoint began =
+      clock_.now() - (is_open || machine_.phase() == Phase::kRanAhead ? last_took() : Nanos(0));
   const Status status =
       entries.empty() ? machine_.resume() : machine_.apply(std::move(entries), may_wait);
   if (is_held_up(status)) stall(status);
@@ -348,7 +354,7 @@ std::unique_ptr<snapshot::View> Applier::view_if_idle() {
     if (!machine_mutex_.try_lock()) return nullptr;
   }
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.is_in_transaction()) return nullptr;
+  if (!is_between_rounds(machine_.phase())) return nullptr;
   Result<std::unique_ptr<snapshot::View>> view = machine_.take_view();
   return view.ok() ? std::move(*view) : nullptr;
 }

@@ -61,32 +61,50 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
   applied_.advance(now_.index);
 }
 
-Status Machine::apply(std::vector<raft::Committed> entries, bool may_wait) {
-  CHECK((round_.entries.empty() || is_round_open()) && (todo_.empty() || open_entry()));
-  const raft::Index last =
-      is_round_open() ? round_.entries.back().index : open_entry().value_or(now_.index);
-  CHECK(!entries.empty() && entries.front().index == last.next());
-  std::ranges::move(entries, std::back_inserter(todo_));
-  return resume(may_wait);
+Status Machine::settle(Status status) {
+  const Phase next = !status.ok()              ? Phase::kHeldUp
+                     : groups_.is_open()       ? Phase::kLateRound
+                     : groups_.has_run_ahead() ? Phase::kRanAhead
+                     : open_entry()            ? Phase::kOpenEntry
+                                               : Phase::kIdle;
+  CHECK(may_follow(phase_, next));
+  CHECK(next != Phase::kIdle || (round_.entries.empty() && todo_.empty()));
+  phase_ = next;
+  return status;
 }
 
-Status Machine::resume(bool may_wait) {
+Status Machine::apply(std::vector<raft::Committed> entries, bool may_wait) {
+  CHECK(phase_ != Phase::kHeldUp);
+  const raft::Index last =
+      phase_ == Phase::kLateRound ? round_.entries.back().index : open_entry().value_or(now_.index);
+  CHECK(!entries.empty() && entries.front().index == last.next());
+  std::ranges::move(entries, std::back_inserter(todo_));
+  return settle(run_rounds(may_wait));
+}
+
+Status Machine::resume() {
+  CHECK(phase_ == Phase::kLateRound || phase_ == Phase::kHeldUp);
+  return settle(run_rounds(/*may_wait=*/false));
+}
+
+Status Machine::run_rounds(bool may_wait) {
   while (true) {
     // Only the first round may wait. Otherwise snapshots might never get their turn.
     if (!round_.entries.empty()) RETURN_IF_ERROR(run_round(std::exchange(may_wait, false)));
-    if (is_round_open()) return {};
+    if (groups_.is_open()) return {};
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty() || (open_entry() && !has_log_ended_)) return {};
-    if (!has_run_ahead()) RETURN_IF_ERROR(make_space());
+    if (!groups_.has_run_ahead()) RETURN_IF_ERROR(space_.make_space(now_));
     RETURN_IF_ERROR(begin_round());
   }
 }
 
 Status Machine::run_ahead(const std::function<bool()>& must_stop) {
-  if (!open_entry() || std::exchange(open_->has_begun, true)) return {};
+  CHECK(phase_ == Phase::kOpenEntry);
+  if (std::exchange(open_->has_begun, true)) return {};
   const raft::Committed& entry = todo_.front();
   const Result<std::optional<command::Command>> command = decode(entry);
-  if (!command.ok()) return command.error();
+  if (!command.ok()) return settle(command.error());
   auto* const proposal = static_cast<WriteProposal*>(entry.proposal.get());
   OpenWrite* const leader = proposal == nullptr ? nullptr : proposal->as_open();
   if (leader != nullptr) leader->began(entry.index);
@@ -108,17 +126,38 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
     });
     open_->took = writer_.clock().now() - began;
   }
-  if (!run.ok()) return {Code::kFailed, name_of_entry(entry) + ": " + run.error().text()};
+  if (!run.ok()) return settle({Code::kFailed, name_of_entry(entry) + ": " + run.error().text()});
   if (leader != nullptr) leader->ran(*run);
   // The log must still have space for the deciding entry.
   const bool has_free_space = !options_.measure || options_.measure().free_bytes >=
                                                        DiskSpace::margin(DiskSpace::Use::kDelete);
-  return has_free_space ? Status() : undo_run_ahead();
+  return settle(has_free_space ? Status() : groups_.undo_run_ahead());
+}
+
+Status Machine::undo_run_ahead() {
+  CHECK(phase_ == Phase::kRanAhead);
+  return settle(groups_.undo_run_ahead());
 }
 
 Status Machine::end_log() {
+  CHECK(is_between_rounds(phase_));
   has_log_ended_ = true;
-  return resume();
+  return settle(run_rounds(/*may_wait=*/false));
+}
+
+execution::Writer& Machine::writer() {
+  CHECK(is_between_rounds(phase_));
+  return writer_;
+}
+
+Result<std::unique_ptr<snapshot::View>> Machine::take_view() {
+  CHECK(is_between_rounds(phase_));
+  return snapshotter_.take_view(now_.index);
+}
+
+Status Machine::make_space() {
+  CHECK(is_between_rounds(phase_));
+  return space_.make_space(now_);
 }
 
 Status Machine::begin_round() {
@@ -273,7 +312,8 @@ Status Machine::run_round(bool may_wait) {
   TimePoint began = writer_.clock().now();
   std::uint64_t wal_before = snapshotter_.wal_bytes_now();
   std::uint64_t commits_before = writer_.commits();
-  if (const std::optional<OpenEntry> open = std::exchange(open_, std::nullopt); has_run_ahead()) {
+  if (const std::optional<OpenEntry> open = std::exchange(open_, std::nullopt);
+      groups_.has_run_ahead()) {
     began -= open->took;
     wal_before = open->wal_bytes_before;
     commits_before = open->commits_before;
@@ -284,13 +324,13 @@ Status Machine::run_round(bool may_wait) {
   end_entry();
   round_.has_committed |= writer_.commits() != commits_before;
   // Otherwise, soon after a long write, the queues would take a late commit for more of that write.
-  round_.work = is_round_open() ? WriterTime::Work::kBatch : WriterTime::Work::kNone;
+  round_.work = groups_.is_open() ? WriterTime::Work::kBatch : WriterTime::Work::kNone;
   writer_time_.turn_to(round_.work, writer_.clock().now());
   if (!status.ok()) return stopped(status);
-  round_.has_waited = is_round_open();
-  if (!is_round_open()) RETURN_IF_ERROR(pass_changes());
+  round_.has_waited = groups_.is_open();
+  if (!groups_.is_open()) RETURN_IF_ERROR(pass_changes());
   round_.took += writer_.clock().now() - began;
-  if (is_round_open()) return {};
+  if (groups_.is_open()) return {};
   const std::uint64_t wal = snapshotter_.wal_bytes_now();
   // A WAL that is smaller now has restarted.
   finish_round(wal < wal_before ? wal : wal - wal_before);
@@ -315,6 +355,7 @@ Status Machine::superseded_at(std::uint32_t level) const {
 }
 
 Status Machine::poll_snapshots() {
+  CHECK(is_between_rounds(phase_));
   space_.rescale();
   RETURN_IF_ERROR(snapshotter_.poll(now_));
   // A snapshot in progress may still need a file.
@@ -414,12 +455,13 @@ void Machine::apply_change(const raft::Committed& entry) {
 }
 
 Status Machine::install(const snapshot::ReceivedSnapshot& received) {
+  CHECK(phase_ != Phase::kLateRound);
   const std::uint32_t level = received.record.state.level;
   if (level < options_.level_min) return superseded_at(level);
   for_each_waiting([](raft::Proposal& each) {
     each.failed({Code::kUnknown, "leadership lost while committing log"});
   });
-  RETURN_IF_ERROR(undo_run_ahead());
+  RETURN_IF_ERROR(groups_.undo_run_ahead());
   round_.entries.clear();
   todo_.clear();
   open_.reset();
@@ -428,6 +470,7 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
   round_.got_backup = false;
   incoming_.drop();
   groups_.abandon();
+  phase_ = Phase::kIdle;
   if (received.incoming) {
     RETURN_IF_ERROR(set_aside_.adopt(*received.incoming, received.record.state.incoming->file));
   }

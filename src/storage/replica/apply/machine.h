@@ -17,6 +17,7 @@
 #include "storage/raft/state_machine.h"
 #include "storage/replica/apply/deduplicator.h"
 #include "storage/replica/apply/late_commit.h"
+#include "storage/replica/apply/phase.h"
 #include "storage/replica/apply/space_policy.h"
 #include "storage/replica/apply/writer_time.h"
 #include "storage/replica/change_sink.h"
@@ -41,6 +42,8 @@ namespace rqlite::replica {
 //
 // An open entry (command::Header::is_open) begins its round only when the next entry is here, which
 // says whether it takes effect. Until then its request may run ahead, and is undone if it does not.
+//
+// Each method names the phases in which it may be called, and checks that.
 //
 // Threads: one at a time, see Applier. Failure: kDiskFull and kUnavailable from apply() are
 // temporary, and resume() continues where it stopped. Other errors are final. kSuperseded:
@@ -82,34 +85,31 @@ class Machine {
   // See Deduplicator::listen(). From any thread.
   void listen(BatchListener* listener) { deduplicator_.listen(listener); }
 
-  // Applies `entries`, which must follow the last ones, and notifies their writers. The proposals
-  // of an unfinished round stay with the machine until resume() completes it.
-  // Only with `may_wait` can a round still be open afterwards.
+  [[nodiscard]] Phase phase() const { return phase_; }
+
+  // Applies `entries`, which must follow the last ones, and notifies their writers. Only with
+  // `may_wait` can it end in kLateRound. Not in kHeldUp.
   Status apply(std::vector<raft::Committed> entries, bool may_wait = false);
-  Status resume(bool may_wait = false);
-  // If so, only these two may use the writer. Call resume() by commit_due(), which becomes earlier
-  // when a reader or a follower begins to wait for an applied index.
-  [[nodiscard]] bool is_round_open() const { return groups_.is_open(); }
+  // In kLateRound, commits. In kHeldUp, tries again: the proposals have stayed with the machine.
+  Status resume();
+  // In kLateRound: when to call resume(). It becomes earlier when a reader or a follower begins to
+  // wait for an applied index.
   [[nodiscard]] TimePoint commit_due();
 
-  // The open entry that is the last one here, if all before it are applied.
+  // Its index in kOpenEntry and kRanAhead.
   [[nodiscard]] std::optional<raft::Index> open_entry() const {
     return open_ && todo_.size() == 1 ? std::optional(open_->index) : std::nullopt;
   }
-  // Runs its request until it ends or `must_stop` returns true, unless that was done before. Tells
-  // the entry's proposal how it went. Any error is final.
+  // In kOpenEntry: runs its request until it ends or `must_stop` returns true, unless that was done
+  // before. Tells the entry's proposal how it went. Any error is final.
   Status run_ahead(const std::function<bool()>& must_stop);
-  // Whether that has left changes which are neither kept nor undone. If so, only apply(), install()
-  // and undo_run_ahead() may use the writer.
-  [[nodiscard]] bool has_run_ahead() const { return groups_.has_run_ahead(); }
-  // Whether the writer has an open transaction, for either reason.
-  [[nodiscard]] bool is_in_transaction() const { return is_round_open() || has_run_ahead(); }
-  Status undo_run_ahead() { return groups_.undo_run_ahead(); }
-  // For a recovery, after the last entry: drops an open entry there.
+  // In kRanAhead. Any error is final.
+  Status undo_run_ahead();
+  // For a recovery, after the last entry: drops an open entry there. Between rounds.
   Status end_log();
 
-  // Drops unfinished entries, and replaces the state with another member's snapshot. Any error is
-  // final.
+  // Drops unfinished entries, and replaces the state with another member's snapshot. Not in
+  // kLateRound. Any error is final.
   Status install(const snapshot::ReceivedSnapshot& received);
   // Whether a forwarded write's outcome is known, so that a repetition needs no preflight.
   [[nodiscard]] bool has_applied(const command::Origin& origin) const {
@@ -122,19 +122,18 @@ class Machine {
   // Tells the writers of unfinished entries. The entries stay for resume() or a restart.
   void tell_not_applied_yet(const std::string& why);
 
-  // The writing connection, for use between rounds.
-  [[nodiscard]] execution::Writer& writer() { return writer_; }
-
-  // A view of all that is applied, between rounds.
-  Result<std::unique_ptr<snapshot::View>> take_view() { return snapshotter_.take_view(now_.index); }
+  // These four only if is_between_rounds().
+  [[nodiscard]] execution::Writer& writer();
+  // A view of all that is applied.
+  Result<std::unique_ptr<snapshot::View>> take_view();
+  // See SpacePolicy::make_space().
+  Status make_space();
+  // Does the snapshot work that is due.
+  Status poll_snapshots();
 
   // For work between two rounds, which its caller reports, and for questions from any thread.
   [[nodiscard]] WriterTime& writer_time() { return writer_time_; }
 
-  // See SpacePolicy::make_space(). Precondition: the last apply() or resume() returned ok.
-  Status make_space() { return space_.make_space(now_); }
-  // Does the snapshot work that is due. Precondition: the last apply() or resume() returned ok.
-  Status poll_snapshots();
   [[nodiscard]] TimePoint snapshots_due() const { return snapshotter_.due(); }
   [[nodiscard]] TimePoint writes_resume_at() const { return snapshotter_.writes_resume_at(); }
 
@@ -204,6 +203,10 @@ class Machine {
     std::uint64_t commits_before = 0;
   };
 
+  // Enters the phase in which a method has left the entries, and returns that method's `status`.
+  Status settle(Status status);
+  // Runs rounds until no entry is left, or the last one must wait.
+  Status run_rounds(bool may_wait);
   // Whether the command must be the first of its round.
   [[nodiscard]] bool begins_round(const command::Command& command) const;
   // Begins a round with the first entry of todo_. It takes each further entry only when the one
@@ -283,6 +286,7 @@ class Machine {
   std::atomic<WallTime> written_before_term_{};
 
   // What is committed, but not applied yet.
+  Phase phase_ = Phase::kIdle;
   Round round_;
   std::deque<raft::Committed> todo_;  // after the round
   std::optional<OpenEntry> open_;
