@@ -13,6 +13,7 @@
 #include "fakes/random_statements.h"
 #include "fakes/seeds.h"
 #include "storage/command/request.h"
+#include "storage/replica/propose/preflight.h"
 
 namespace rqlite::replica {
 namespace {

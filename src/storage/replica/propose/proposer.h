@@ -21,7 +21,7 @@
 #include "storage/replica/propose/deferred_write.h"
 #include "storage/replica/propose/forwarded_origins.h"
 #include "storage/replica/propose/long_writes.h"
-#include "storage/replica/propose/older_levels.h"
+#include "storage/replica/propose/preflight.h"
 #include "storage/replica/propose/replacer.h"
 #include "storage/replica/propose/resources.h"
 #include "storage/replica/propose/write_gate.h"
