@@ -187,10 +187,9 @@ Status SnapshotFetch::check_room(const SnapshotOffer& offer, const std::string& 
   // The request outcomes are written later, when a failure could not be undone.
   const std::uint64_t needed =
       offer.main_bytes + state.journal.bytes + (state.incoming ? state.incoming->bytes : 0);
-  const std::uint64_t free = DiskSpace(to_.files(), parent_directory(path)).free_bytes();
-  if (free >= needed) return {};
-  return {Code::kDiskFull,
-          std::to_string(free) + " bytes are free where it needs " + std::to_string(needed)};
+  // The node is of no use without it, so it leaves no margin.
+  return DiskSpace(to_.files(), parent_directory(path))
+      .may_take(DiskSpace::Use::kLog, needed, "the snapshot");
 }
 
 Status SnapshotFetch::fetch_file(const Transfer& transfer, SnapshotFile which, std::uint64_t size,

@@ -27,7 +27,8 @@ class DiskSpace {
     kHistory,      // also its past states and undos
     kRows,         // its margin is the reserve
     kDelete,       // a write that adds no rows
-    kLog,
+    kDrain,        // a snapshot moves the WAL in pieces
+    kLog,          // also a snapshot from another member
   };
 
   // The reserve is for the log and the WAL of a DELETE. That changes about one page of each index
@@ -53,6 +54,8 @@ class DiskSpace {
         return reserve_bytes;
       case Use::kDelete:
         return 2 << 20;
+      case Use::kDrain:
+        return 1 << 20;
       case Use::kLog:
         break;
     }

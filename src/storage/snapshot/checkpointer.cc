@@ -127,7 +127,7 @@ Status Checkpointer::checkpoint_or_drain(SnapshotRecord& intent) {
   const std::uint64_t free = free_bytes();
   const bool can_drain = free >= options_.drain_free_bytes_min;
   // The WAL's file keeps its size after a copy, so a large one must leave space for the next write.
-  constexpr std::uint64_t kLargeBytes = 16 << 20;
+  constexpr std::uint64_t kLargeBytes = DiskSpace::kReserveBytesMin;
   const std::uint64_t growth = main_growth_bytes();
   if (!can_drain || growth + (growth < kLargeBytes ? 0 : kLargeBytes) < free) {
     Status copied = checkpoint(intent, *past_);  // no syncs in between, because writes wait

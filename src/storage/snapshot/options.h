@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "common/base/clock.h"
+#include "common/base/disk_space.h"
 
 namespace rqlite::snapshot {
 
@@ -39,7 +40,7 @@ struct SnapshotOptions {
   std::uint64_t unsynced_wal_bytes_max = 32 << 20;
   std::uint64_t unsynced_main_bytes_max = 8 << 20;
   // A drain cannot be given up, so it begins only with this much free space, and without reads.
-  std::uint64_t drain_free_bytes_min = 1 << 20;
+  std::uint64_t drain_free_bytes_min = DiskSpace::margin(DiskSpace::Use::kDrain);
   std::chrono::milliseconds drain_waits_for_reads{2000};
   std::uint64_t past_bytes_max = 256 << 20;  // see Past
 };

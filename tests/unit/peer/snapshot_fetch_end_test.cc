@@ -158,7 +158,7 @@ TEST_F(SnapshotFetchLogTest, RepeatedLackOfSpaceIsLoggedOnce) {
   EXPECT_THAT(logged(),
               ElementsAre(StartsWith("fetching the snapshot at 100, 13 bytes, from "),
                           AllOf(StartsWith("the snapshot from "),
-                                EndsWith(" did not arrive: 12 bytes are free where it needs 13"))));
+                                EndsWith(" needs 13 B of free disk space, and there are 12 B"))));
   fail();
   to_.files_.set_capacity(11);
   fail();
@@ -169,7 +169,7 @@ TEST_F(SnapshotFetchLogTest, JournalCountsForNeededSpace) {
   keep({"one"});
   to_.files_.set_capacity(13);  // as much as the main file needs
   fail();
-  EXPECT_THAT(logged().back(), HasSubstr(" did not arrive: 13 bytes are free where it needs "));
+  EXPECT_THAT(logged().back(), HasSubstr(" of free disk space, and there are 13 B"));
 }
 
 TEST_F(SnapshotFetchLogTest, FailureIsLoggedAgainAfterPauseAndForOtherReason) {
