@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <ctime>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "api/http/admin/status.h"
@@ -71,29 +70,6 @@ OpenFiles plan_open_files(const Options& options) {
   return shares;
 }
 
-std::size_t client_connections_max(const OpenFiles& shares) {
-  return std::min(net::ServerLimits().connections_max, shares.clients);
-}
-
-watch::Groups::Limits watch_limits(const OpenFiles& shares) {
-  // A stream never gives way to a new connection.
-  return {.streams_max =
-              std::min(watch::Groups::Limits().streams_max, client_connections_max(shares) / 2)};
-}
-
-std::size_t http_threads() {
-  // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
-  return std::max(1u, std::thread::hardware_concurrency() / 2);
-}
-
-// A leader has room for all writes, reads and requests with large responses that the other nodes
-// may have in flight to it.
-constexpr std::size_t kPeerConnectionsMax =
-    kOtherNodes *
-    (kSharesOfLeader * forwarding::LeaderProxy::Options().at_once + kOtherConnections);
-
-constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
-
 void ignore_time_zone() {
   sqlite::use_utc_as_localtime();
   tzset();
@@ -105,12 +81,6 @@ void ignore_time_zone() {
 }
 
 }  // namespace
-
-std::size_t Node::request_bytes_max(const Options& options) {
-  const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
-  return (options.request_memory > 0 ? options.request_memory : usual) /
-         http::RequestMemory::kCopies;
-}
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
   const auto must_end = [&] { return stop_is_wanted() || other_release(); };
@@ -220,24 +190,7 @@ Status Node::open_api() {
   Result<TokenKeysFile::Shared> tokens =
       token_keys_file_ ? token_keys_file_->open() : TokenKeysFile::Shared();
   if (!tokens.ok()) return tokens.error().with_context("failed to read -auth-jwt-key-file");
-  http::LocalNode::Options api;
-  api.http_address = options_.http_adv_addr;
-  api.listening_address = options_.http_addr;
-  api.raft_address = options_.raft_adv_addr;
-  api.allowed_origin = options_.http_allow_origin;
-  api.queue_requests_are_atomic = options_.queue_tx;
-  api.queues_without_leader = options_.queue_noleader;
-  api.captures_changes = !options_.cdc_config.empty();
-  api.slow_log = slow_log_of(options_);
-  api.copies = options_.vacuum_into_dir;
-  api.data_directory = options_.data_directory;
-  api.database = options_.database;
-  // A request that is alone leaves a quarter to caches, stacks and small requests.
-  api.memory = {&budget_, std::max(options_.request_memory, memory_limit() / 4 * 3),
-                memory_limit_counts_untouched(), allocatable_bytes};
-  api.websockets = {.open_max = client_connections_max(shares_) / 2, .budget = &budget_};
-  api.identity = {(options_.http_cert.empty() ? "http://" : "https://") + options_.http_adv_addr,
-                  kVersion};
+  http::LocalNode::Options api = api_options(options_, shares_, budget_);
   api.components = monitored();
   if (!options_.auto_restore.empty())
     api.back_up_load = [this] { return restore_.archive_writes(TimePoint::max()); };
@@ -286,14 +239,8 @@ void Node::add_to(monitoring::MetricsText& text) const {
 
 Status Node::serve_http() {
   RETURN_IF_ERROR(open_tls());
-  net::Server::Options http;
+  net::Server::Options http = server_options(options_, shares_, budget_);
   http.tls = tls_.get();
-  split_address(options_.http_addr, http.host, http.port);
-  http.threads = http_threads();
-  http.budget = &budget_;
-  http.limits.connections_max = client_connections_max(shares_);
-  http.headers = http_headers(options_);
-  http.reflected_origins = reflected_origins(options_);
   Result<std::unique_ptr<net::Server>> server = net::Server::listen(std::move(http), *api_);
   if (!server.ok()) return server.error();
   server_ = std::move(*server);
@@ -338,13 +285,7 @@ void Node::look_at_users_file(bool is_asked) {
 
 Status Node::open_tls() {
   if (options_.http_cert.empty()) return {};
-  net::TlsContext::Options tls;
-  tls.certificate_file = options_.http_cert;
-  tls.key_file = options_.http_key;
-  tls.ca_file = options_.http_ca_cert;
-  tls.verify_client = options_.http_verify_client;
-  tls.common_name = options_.http_verify_common_name;
-  tls.component = "http";
+  net::TlsContext::Options tls = tls_options(options_);
   tls.on_session = [this] { api_->node().counters().add(http::Counter::kTlsCertFetched); };
   Result<std::unique_ptr<net::TlsContext>> opened =
       net::TlsContext::open(std::move(tls), posix_file_system(), clock_);
@@ -424,43 +365,13 @@ Status Node::open_cluster() {
   const Result<raft::RaftId> id = replica::read_or_make_raft_id(posix_file_system(), paths_);
   if (!id.ok()) return id.error().with_context("failed to open store");
 
-  port::Cluster::Options cluster;
+  port::Cluster::Options cluster = cluster_options(options_, shares_, budget_);
   cluster.raft_id = *id;
-  cluster.node_id = options_.node_id;
-  cluster.raft_address = options_.raft_adv_addr;
   cluster.api_url = api_->node().options().identity.api_url;
-  cluster.version = kVersion;
-  cluster.database = options_.database;
-  cluster.release = {.level_max = options_.held(level_max()), .sqlite = sqlite::library_source()};
-  if (has_later_release() && options_.queue_spool_bytes == 0) {
-    warn("rqlited",
-         "this node keeps the cluster at its level: without a spool, the change to the new "
-         "SQLite would lose queued writes. Start it without -write-queue-spool-bytes 0");
-    cluster.release.level_max = options_.held(command::kLevelMax);
-  }
   // The later release cannot replay the archive that a new cluster begins with.
   cluster.delays_later_release = [this] { return !has_started_; };
-  split_address(options_.raft_addr, cluster.port.host, cluster.port.port);
   cluster.port.tls = node_tls_.accepting.get();
-  cluster.port.thread_name = "peer";
-  cluster.port.budget = &budget_;
-  cluster.port.limits.large_bytes = 2 << 20;  // more than a batch of queued writes
-  cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares_.peers);
-  cluster.port.limits.idle_timeout = 30s;
   cluster.client.tls = node_tls_.dialing.get();
-  cluster.packs_snapshots = options_.compress_snap_transport;
-  cluster.client.connect_timeout = options_.cluster_connect_timeout;
-  cluster.proxy.at_once = std::min(cluster.proxy.at_once, shares_.leader / kSharesOfLeader);
-  cluster.client.idle_connections_max = 2 * cluster.proxy.at_once;
-  // A leader may spend this long on a failed leadership transfer before it serves requests again.
-  cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
-                                                                    2 * election_timeout(options_));
-  cluster.members.connect_timeout =
-      std::min<Options::Duration>(2s, options_.cluster_connect_timeout);
-  cluster.members.transfer_timeout = election_timeout(options_);
-  cluster.members.reap_voters_after = options_.raft_reap_node_timeout;
-  cluster.members.reap_readers_after = options_.raft_reap_read_only_node_timeout;
-  cluster.members.missed_after = std::max<Options::Duration>(5s, election_timeout(options_));
   cluster.may = [this](const net::Request& request, port::Cluster::Permission what,
                        std::function<void(bool)> then) {
     const auto needed = what == port::Cluster::Permission::kJoin ? auth::Permission::kJoin
@@ -620,7 +531,7 @@ Status Node::open_to_all() {
       {static_cast<std::uint32_t>(random_from_system()), store_->consensus().log_end_at_start()});
   if (!begun.ok()) warn("store", "cannot record this start of the node: {}", begun.text());
   cluster_->open(*store_, numbers->first());
-  services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(),
+  services_ = std::make_unique<Services>(*store_, *cluster_, transaction_limits(options_),
                                          watch_limits(shares_), clock_);
   teardown_.add(Phase::kServices, [this] { services_->stop(); });
   scrubber_ = &services_->scrubber;
@@ -647,18 +558,6 @@ Status Node::open_to_all() {
   return {};
 }
 
-transactions::Host::Limits Node::transaction_limits() const {
-  transactions::Host::Limits limits;
-  limits.has_users = options_.has_auth();
-  limits.idle_max = options_.transaction_idle;
-  limits.interactive_max = options_.transaction_interactive;
-  limits.age_max = options_.transaction_timeout;
-  limits.bytes_max =
-      std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,
-                              request_bytes_max(options_) * http::RequestMemory::kCopies / 2);
-  return limits;
-}
-
 void Node::start_scrub(const scrub::Scrubber::Done& done) {
   if (scrub::Scrubber* scrubber = scrubber_) return scrubber->begin(done);
   const bool waits = cluster_->client().later(100ms, [this, done] { start_scrub(done); });
@@ -674,13 +573,8 @@ queue::Spooler::Options Node::spooler_options() const {
 }
 
 void Node::open_queue(queue::SequenceNumbers numbers, std::unique_ptr<queue::Spooler> spooler) {
-  queue::WriteQueue::Limits limits;
-  limits.waiting.capacity = static_cast<std::size_t>(options_.queue_capacity);
-  limits.waiting.batch_size = static_cast<std::size_t>(options_.queue_batch_size);
-  limits.waiting.bytes_max = static_cast<std::size_t>(options_.queue_bytes_max);
-  limits.waiting.timeout = options_.queue_timeout;
-  queue_ = std::make_unique<queue::WriteQueue>(limits, std::move(numbers), cluster_->batch_sink(),
-                                               clock_, std::move(spooler));
+  queue_ = std::make_unique<queue::WriteQueue>(queue_limits(options_), std::move(numbers),
+                                               cluster_->batch_sink(), clock_, std::move(spooler));
   queue_->start();
 }
 

@@ -133,7 +133,6 @@ class Node final : private Drain::Node {
   Status open_to_all();
   void export_metrics();
   void finish_start();
-  [[nodiscard]] transactions::Host::Limits transaction_limits() const;
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
   void start_scrub(const scrub::Scrubber::Done& done);
   [[nodiscard]] queue::Spooler::Options spooler_options() const;
@@ -156,9 +155,6 @@ class Node final : private Drain::Node {
   void drain_clients(Nanos timeout) override;
   bool leave() override;
   void transfer_leadership() override;
-
-  // The bytes of requests and results that fit into the memory for them.
-  static std::size_t request_bytes_max(const Options& options);
 
   const Options options_;
   const snapshot::DatabaseFiles paths_{options_.data_directory};

@@ -1,6 +1,9 @@
 #include "rqlited/flags/node_options.h"
 
+#include <algorithm>
+#include <chrono>
 #include <string>
+#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -8,16 +11,19 @@
 #include "api/auth/bcrypt.h"
 #include "api/auth/credentials_file.h"
 #include "api/http/origin_policy.h"
+#include "api/http/request_memory.h"
 #include "common/base/base64.h"
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
 #include "common/base/text_encoding.h"
+#include "rqlited/start/other_release.h"
 #include "rqlited/version.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/store.h"
 #include "storage/replica/store_options.h"
+#include "storage/sqlite/maintenance.h"
 
 namespace rqlite::rqlited {
 
@@ -61,6 +67,23 @@ Status set_timeouts(const Options& options, replica::Consensus::Options& to) {
   return {};
 }
 
+// A leader has room for all writes, reads and requests with large responses that the other nodes
+// may have in flight to it.
+constexpr std::size_t kPeerConnectionsMax =
+    kOtherNodes *
+    (kSharesOfLeader * forwarding::LeaderProxy::Options().at_once + kOtherConnections);
+
+constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
+
+std::size_t client_connections_max(const OpenFiles& shares) {
+  return std::min(net::ServerLimits().connections_max, shares.clients);
+}
+
+std::size_t http_threads() {
+  // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
+  return std::max(1u, std::thread::hardware_concurrency() / 2);
+}
+
 }  // namespace
 
 execution::SlowLog slow_log_of(const Options& options) {
@@ -96,6 +119,122 @@ Result<replica::Store::Options> store_options(const Options& options) {
   store.consensus.log_level = log_level_of(options.raft_log_level);
   store.shuts_down_on_removal = options.raft_remove_shutdown;
   return store;
+}
+
+std::size_t request_bytes_max(const Options& options) {
+  const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
+  return (options.request_memory > 0 ? options.request_memory : usual) /
+         http::RequestMemory::kCopies;
+}
+
+http::LocalNode::Options api_options(const Options& options, const OpenFiles& shares,
+                                     MemoryBudget& budget) {
+  http::LocalNode::Options api;
+  api.http_address = options.http_adv_addr;
+  api.listening_address = options.http_addr;
+  api.raft_address = options.raft_adv_addr;
+  api.allowed_origin = options.http_allow_origin;
+  api.queue_requests_are_atomic = options.queue_tx;
+  api.queues_without_leader = options.queue_noleader;
+  api.captures_changes = !options.cdc_config.empty();
+  api.slow_log = slow_log_of(options);
+  api.copies = options.vacuum_into_dir;
+  api.data_directory = options.data_directory;
+  api.database = options.database;
+  // A request that is alone leaves a quarter to caches, stacks and small requests.
+  api.memory = {&budget, std::max(options.request_memory, memory_limit() / 4 * 3),
+                memory_limit_counts_untouched(), allocatable_bytes};
+  api.websockets = {.open_max = client_connections_max(shares) / 2, .budget = &budget};
+  api.identity = {(options.http_cert.empty() ? "http://" : "https://") + options.http_adv_addr,
+                  kVersion};
+  return api;
+}
+
+net::Server::Options server_options(const Options& options, const OpenFiles& shares,
+                                    MemoryBudget& budget) {
+  net::Server::Options http;
+  split_address(options.http_addr, http.host, http.port);
+  http.threads = http_threads();
+  http.budget = &budget;
+  http.limits.connections_max = client_connections_max(shares);
+  http.headers = http_headers(options);
+  http.reflected_origins = reflected_origins(options);
+  return http;
+}
+
+net::TlsContext::Options tls_options(const Options& options) {
+  net::TlsContext::Options tls;
+  tls.certificate_file = options.http_cert;
+  tls.key_file = options.http_key;
+  tls.ca_file = options.http_ca_cert;
+  tls.verify_client = options.http_verify_client;
+  tls.common_name = options.http_verify_common_name;
+  tls.component = "http";
+  return tls;
+}
+
+port::Cluster::Options cluster_options(const Options& options, const OpenFiles& shares,
+                                       MemoryBudget& budget) {
+  port::Cluster::Options cluster;
+  cluster.node_id = options.node_id;
+  cluster.raft_address = options.raft_adv_addr;
+  cluster.version = kVersion;
+  cluster.database = options.database;
+  cluster.release = {.level_max = options.held(level_max()), .sqlite = sqlite::library_source()};
+  if (has_later_release() && options.queue_spool_bytes == 0) {
+    warn("rqlited",
+         "this node keeps the cluster at its level: without a spool, the change to the new "
+         "SQLite would lose queued writes. Start it without -write-queue-spool-bytes 0");
+    cluster.release.level_max = options.held(command::kLevelMax);
+  }
+  split_address(options.raft_addr, cluster.port.host, cluster.port.port);
+  cluster.port.thread_name = "peer";
+  cluster.port.budget = &budget;
+  cluster.port.limits.large_bytes = 2 << 20;  // more than a batch of queued writes
+  cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares.peers);
+  cluster.port.limits.idle_timeout = std::chrono::seconds(30);
+  cluster.packs_snapshots = options.compress_snap_transport;
+  cluster.client.connect_timeout = options.cluster_connect_timeout;
+  cluster.proxy.at_once = std::min(cluster.proxy.at_once, shares.leader / kSharesOfLeader);
+  cluster.client.idle_connections_max = 2 * cluster.proxy.at_once;
+  // A leader may spend this long on a failed leadership transfer before it serves requests again.
+  cluster.proxy.retry.patience = std::max<std::chrono::nanoseconds>(cluster.proxy.retry.patience,
+                                                                    2 * election_timeout(options));
+  cluster.members.connect_timeout =
+      std::min<Options::Duration>(std::chrono::seconds(2), options.cluster_connect_timeout);
+  cluster.members.transfer_timeout = election_timeout(options);
+  cluster.members.reap_voters_after = options.raft_reap_node_timeout;
+  cluster.members.reap_readers_after = options.raft_reap_read_only_node_timeout;
+  cluster.members.missed_after =
+      std::max<Options::Duration>(std::chrono::seconds(5), election_timeout(options));
+  return cluster;
+}
+
+queue::WriteQueue::Limits queue_limits(const Options& options) {
+  queue::WriteQueue::Limits limits;
+  limits.waiting.capacity = static_cast<std::size_t>(options.queue_capacity);
+  limits.waiting.batch_size = static_cast<std::size_t>(options.queue_batch_size);
+  limits.waiting.bytes_max = static_cast<std::size_t>(options.queue_bytes_max);
+  limits.waiting.timeout = options.queue_timeout;
+  return limits;
+}
+
+transactions::Host::Limits transaction_limits(const Options& options) {
+  transactions::Host::Limits limits;
+  limits.has_users = options.has_auth();
+  limits.idle_max = options.transaction_idle;
+  limits.interactive_max = options.transaction_interactive;
+  limits.age_max = options.transaction_timeout;
+  limits.bytes_max =
+      std::max<std::uint64_t>(transactions::Host::Limits::kBytesMin,
+                              request_bytes_max(options) * http::RequestMemory::kCopies / 2);
+  return limits;
+}
+
+watch::Groups::Limits watch_limits(const OpenFiles& shares) {
+  // A stream never gives way to a new connection.
+  return {.streams_max =
+              std::min(watch::Groups::Limits().streams_max, client_connections_max(shares) / 2)};
 }
 
 restore::Context restore_context(const Options& options, const Clock& clock,

@@ -6,13 +6,21 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/local_node.h"
+#include "cluster/port/cluster.h"
 #include "common/base/clock.h"
 #include "common/base/file_system.h"
+#include "common/base/memory_budget.h"
 #include "common/base/result.h"
 #include "common/net/header_fields.h"
+#include "common/net/server.h"
 #include "common/net/tls_context.h"
 #include "rqlited/flags/options.h"
+#include "rqlited/start/announcements.h"
+#include "services/queue/write_queue.h"
 #include "services/restore/context.h"
+#include "services/transactions/host.h"
+#include "services/watch/groups.h"
 #include "storage/execution/slow_log.h"
 #include "storage/replica/store.h"
 
@@ -21,6 +29,19 @@ namespace rqlite::rqlited {
 execution::SlowLog slow_log_of(const Options& options);
 // The store's options as far as the flags determine them. Fails if flags contradict each other.
 Result<replica::Store::Options> store_options(const Options& options);
+// Of all request bodies together.
+std::size_t request_bytes_max(const Options& options);
+// The options of the other parts, likewise. The first three refer to `budget`.
+http::LocalNode::Options api_options(const Options& options, const OpenFiles& shares,
+                                     MemoryBudget& budget);
+net::Server::Options server_options(const Options& options, const OpenFiles& shares,
+                                    MemoryBudget& budget);
+port::Cluster::Options cluster_options(const Options& options, const OpenFiles& shares,
+                                       MemoryBudget& budget);
+net::TlsContext::Options tls_options(const Options& options);  // for clients
+queue::WriteQueue::Limits queue_limits(const Options& options);
+transactions::Host::Limits transaction_limits(const Options& options);
+watch::Groups::Limits watch_limits(const OpenFiles& shares);
 // The result refers to `clock` and `connection`.
 restore::Context restore_context(const Options& options, const Clock& clock,
                                  const sqlite::ConnectionSettings& connection,
