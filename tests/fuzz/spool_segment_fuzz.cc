@@ -5,9 +5,9 @@
 #include <cstdint>
 
 #include "common/base/check.h"
-#include "services/queue/dead_letter.h"
-#include "services/queue/spool_segment.h"
-#include "services/queue/spooled_request.h"
+#include "services/queue/letters/dead_letter.h"
+#include "services/queue/spool/spool_segment.h"
+#include "services/queue/spool/spooled_request.h"
 #include "storage/command/request.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -8,7 +8,7 @@
 
 #include "cluster/discovery/address_lookup.h"
 #include "cluster/peer/peer_protocol.h"
-#include "services/queue/batcher.h"
+#include "services/queue/pacing/batcher.h"
 #include "storage/raft/core.h"
 
 namespace rqlite::rqlited {

@@ -8,7 +8,7 @@
 #include "common/base/pause.h"
 #include "common/base/thread.h"
 #include "services/jobs/schedule.h"
-#include "services/queue/failure_log.h"
+#include "services/queue/letters/failure_log.h"
 #include "storage/command/result.h"
 
 namespace rqlite::replica {

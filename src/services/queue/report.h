@@ -8,8 +8,8 @@
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
 #include "common/base/status.h"
-#include "services/queue/batcher.h"
-#include "services/queue/pipeline.h"
+#include "services/queue/pacing/batcher.h"
+#include "services/queue/pacing/pipeline.h"
 
 namespace rqlite::queue {
 

@@ -6,7 +6,7 @@
 
 #include "common/base/log.h"
 #include "services/queue/due.h"
-#include "services/queue/spooled_request.h"
+#include "services/queue/spool/spooled_request.h"
 #include "storage/command/request.h"
 
 namespace rqlite::queue {

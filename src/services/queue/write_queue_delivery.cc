@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/base/log.h"
-#include "services/queue/spooled_request.h"
+#include "services/queue/spool/spooled_request.h"
 #include "services/queue/write_queue.h"
 
 namespace rqlite::queue {

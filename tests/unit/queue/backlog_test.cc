@@ -1,4 +1,4 @@
-#include "services/queue/backlog.h"
+#include "services/queue/pacing/backlog.h"
 
 #include <gtest/gtest.h>
 
@@ -11,9 +11,9 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/status.h"
-#include "services/queue/batcher.h"
-#include "services/queue/execution_cost.h"
-#include "services/queue/pipeline.h"
+#include "services/queue/pacing/batcher.h"
+#include "services/queue/pacing/execution_cost.h"
+#include "services/queue/pacing/pipeline.h"
 #include "services/queue/request.h"
 
 namespace rqlite::queue {

@@ -1,4 +1,4 @@
-#include "services/queue/batcher.h"
+#include "services/queue/pacing/batcher.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

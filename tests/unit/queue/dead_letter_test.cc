@@ -1,4 +1,4 @@
-#include "services/queue/dead_letter.h"
+#include "services/queue/letters/dead_letter.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "services/queue/dead_letters.h"
+#include "services/queue/letters/dead_letters.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

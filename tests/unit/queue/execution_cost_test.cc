@@ -1,4 +1,4 @@
-#include "services/queue/execution_cost.h"
+#include "services/queue/pacing/execution_cost.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "services/queue/failure_log.h"
+#include "services/queue/letters/failure_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

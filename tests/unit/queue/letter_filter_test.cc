@@ -1,4 +1,4 @@
-#include "services/queue/letter_filter.h"
+#include "services/queue/letters/letter_filter.h"
 
 #include <gtest/gtest.h>
 

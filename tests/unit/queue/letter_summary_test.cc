@@ -1,4 +1,4 @@
-#include "services/queue/letter_summary.h"
+#include "services/queue/letters/letter_summary.h"
 
 #include <gtest/gtest.h>
 

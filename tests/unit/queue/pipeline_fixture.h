@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "queue/queue_fixture.h"
-#include "services/queue/pipeline.h"
+#include "services/queue/pacing/pipeline.h"
 
 namespace rqlite::queue {
 

@@ -1,4 +1,4 @@
-#include "services/queue/pipeline.h"
+#include "services/queue/pacing/pipeline.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "services/queue/segment_reader.h"
+#include "services/queue/spool/segment_reader.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "services/queue/spool_segment.h"
+#include "services/queue/spool/spool_segment.h"
 
 #include <gtest/gtest.h>
 #include <xxhash.h>

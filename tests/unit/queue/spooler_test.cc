@@ -1,4 +1,4 @@
-#include "services/queue/spooler.h"
+#include "services/queue/spool/spooler.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -20,7 +20,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/json/dates.h"
-#include "services/queue/resend.h"
+#include "services/queue/letters/resend.h"
 #include "services/requests/requests.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"

@@ -6,7 +6,7 @@
 #include "api/http/local_node.h"
 #include "common/base/bytes.h"
 #include "common/net/message.h"
-#include "services/queue/dead_letter.h"
+#include "services/queue/letters/dead_letter.h"
 
 namespace rqlite::http {
 

@@ -1,0 +1,26 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "services/queue/letters/dead_letter.h"
+
+namespace rqlite::queue {
+
+// The table that a statement names after INSERT, REPLACE, UPDATE or DELETE; empty if it begins
+// otherwise. SQLite could not tell, because the table of a dead letter often does not exist.
+std::string written_table(std::string_view statement);
+
+// Selects dead letters by their sender and their table. An empty text selects all.
+struct LetterFilter {
+  std::string user = {};
+  std::string table = {};  // in any case
+
+  [[nodiscard]] bool selects_all() const { return user.empty() && table.empty(); }
+  // Whether any of its statements is selected.
+  [[nodiscard]] bool selects_part_of(const DeadLetter& letter) const;
+  // Whether all of them are, so that discarding the letter loses no row of another table.
+  [[nodiscard]] bool selects_whole(const DeadLetter& letter) const;
+};
+
+}  // namespace rqlite::queue
