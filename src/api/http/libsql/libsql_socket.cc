@@ -118,6 +118,7 @@ class SocketServer final : public hrana::SocketSession::Server,
             post([this, why = request.error().text()] { refusal_ = {CloseCode::kTryAgain, why}; });
           }
           if (!request.ok()) return tell(std::nullopt);
+          post([this, user = node.users().name_of(*request)] { user_ = user; });
           node.users().may_write(
               *request,
               [tell, client = libsql_client(node, *request, *hrana::endpoint_at(request->path))](
@@ -165,9 +166,8 @@ class SocketServer final : public hrana::SocketSession::Server,
     if (!message.ok()) return message.error();
     if (message->type == hrana::Message::Type::kRequest ||
         message->type == hrana::Message::Type::kOpenCursor) {
-      const std::string user = node_.users().name_of(request);
-      reply = node_.activity().watch(request, user, std::move(reply));
-      node_.activity().list_if_running({request, user, reply});
+      reply = node_.activity().watch(request, user_, std::move(reply));
+      node_.activity().list_if_running({request, user_, reply});
     }
     return Incoming{std::move(*message), bytes,
                     std::make_shared<ClusterDatabase>(node_, std::move(reply), gone_.get_token(),
@@ -193,6 +193,7 @@ class SocketServer final : public hrana::SocketSession::Server,
   std::stop_source gone_;
   net::Request head_;
   std::shared_ptr<const net::Headers> headers_;  // of `head_`
+  std::string user_;                             // of the last hello that has succeeded
   bool is_known_ = false;                        // a hello has succeeded
   std::optional<std::pair<CloseCode, std::string>> refusal_;
 };
