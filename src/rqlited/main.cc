@@ -102,6 +102,7 @@ bool serve_until_stop(Node& node, const sigset_t& signals,
     looked_at = clock.now();
     node.look_at_users_file(number == SIGHUP);
     if (number == SIGHUP) node.reload_jobs();
+    node.step_down_without_storage();
     if (node.has_old_cluster(stop_is_wanted) || node.resumes_after_handover()) break;
   }
   return false;

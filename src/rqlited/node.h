@@ -86,6 +86,8 @@ class Node final : private Drain::Node {
   // it and start a new Node, which joins that cluster. Call this often; blocks for seconds at most.
   bool has_old_cluster(const std::function<bool()>& stop_is_wanted);
 
+  // See restore::Service::should_step_down(). Call this often.
+  void step_down_without_storage();
   // Whether the deployment that took over from this node has failed. Then this node has stopped:
   // start a new one, which takes writes again. Call this often.
   bool resumes_after_handover();

@@ -38,8 +38,11 @@ void Node::fail_hard(const Status& why) {
   std::_Exit(1);
 }
 
-bool Node::resumes_after_handover() {
+void Node::step_down_without_storage() {
   if (restore_.should_step_down()) cluster_->members().hand_over("", [](const Status&) {});
+}
+
+bool Node::resumes_after_handover() {
   const Result<bool> resumes = restore_.resumes();
   if (!resumes.ok()) fail_hard(resumes.error());
   if (!*resumes) return false;
