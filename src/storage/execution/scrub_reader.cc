@@ -62,10 +62,10 @@ class Digester {
       error = read_table(position.table, position.key);
     }
     std::string last = position.table;
-    while (error.ok() && digest_.next.empty()) {
-      std::string table;
-      error = find_table_behind(last, table);
-      if (!error.ok() || table.empty()) break;
+    std::vector<std::string> tables;
+    if (error.ok() && digest_.next.empty()) error = list_tables_behind(last, tables);
+    for (std::string& table : tables) {
+      if (!error.ok() || !digest_.next.empty()) break;
       if (bytes_ >= bytes_max_) {
         digest_.next = position_behind(last.empty() ? kSchemaTable : std::string_view(last));
         break;
@@ -136,14 +136,14 @@ class Digester {
   }
 
   // Skips virtual tables, which keep their data in other tables.
-  Error find_table_behind(const std::string& last, std::string& table) {
+  Error list_tables_behind(const std::string& last, std::vector<std::string>& tables) {
     return read(
         "SELECT name FROM main.sqlite_schema WHERE type = 'table' AND rootpage > 0 AND name > ?1 "
-        "ORDER BY name LIMIT 1",
+        "ORDER BY name",
         {ValueView::of_text(last == kSchemaTable ? std::string_view() : std::string_view(last))},
-        [&table](const Statement& row) {
-          table = row.column(0).bytes;
-          return false;
+        [&tables](const Statement& row) {
+          tables.emplace_back(row.column(0).bytes);
+          return true;
         });
   }
 
