@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/log.h"
 #include "storage/command/command.h"
 
@@ -16,8 +17,8 @@ using namespace std::chrono_literals;
 constexpr auto kPause = 200ms;
 // How late an expired deadline may be noticed.
 constexpr auto kExpiryStep = 50ms;
-// Between two checks whether an open round is due, or awaited.
-constexpr auto kOpenRoundStep = 2ms;
+// Between two checks whether a late round is due, or awaited.
+constexpr auto kLateRoundStep = 2ms;
 
 // Whether the error may be temporary.
 bool is_held_up(const Status& status) {
@@ -49,7 +50,7 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
   }
   {
     MutexLock lock(mutex_);
-    if (failed_.ok() && !ended_) {
+    if (failure_.ok() && life_ != Life::kEnded) {
       if (const std::optional<raft::Index> open = std::exchange(open_entry_, std::nullopt)) {
         is_open_entry_lost_ = !command::keeps(entries.front().payload(), open->value());
       }
@@ -64,17 +65,17 @@ bool Applier::apply(std::vector<raft::Committed> entries) {
 void Applier::apply_inline() {
   if (!machine_mutex_.try_lock()) return;
   MutexLock machine(machine_mutex_, std::adopt_lock);
-  if (machine_.open_entry() || machine_.phase() == Phase::kLateRound)
-    return;  // jobs may wait for its end
+  if (machine_.phase() != Phase::kIdle) return;  // jobs may wait for its end
   std::vector<raft::Committed> entry;
   {
     MutexLock lock(mutex_);
-    if (waiting_.size() != 1 || unfinished_ || expects_work_ || stopping_ || is_paced()) return;
+    if (holder_ != Holder::kNobody || life_ != Life::kRunning || wants_turn_) return;
+    if (waiting_.size() != 1 || is_paced()) return;
     // This thread's client must not wait for the entry of another.
     const raft::Proposal* proposal = waiting_.front().proposal.get();
     if (proposal == nullptr || !proposal->is_of_this_thread()) return;
     entry = std::exchange(waiting_, {});
-    is_lent_ = true;
+    holder_ = Holder::kInline;
   }
   const TimePoint began = clock_.now();
   const TimePoint due = machine_.snapshots_due();
@@ -82,11 +83,10 @@ void Applier::apply_inline() {
   if (status.ok()) note_applied(began);
   const bool needs_snapshot = machine_.snapshots_due() < due;
   MutexLock lock(mutex_);
-  is_lent_ = false;
+  holder_ = Holder::kNobody;
+  if (!status.ok() && !is_held_up(status)) failure_ = status;
   // work() retries or reports what has failed, takes snapshots, and ends what is open.
-  if (!status.ok()) unfinished_ = status;
-  if (needs_snapshot || machine_.open_entry() || machine_.phase() == Phase::kLateRound)
-    expects_work_ = true;
+  if (needs_snapshot || machine_.phase() != Phase::kIdle) wants_turn_ = true;
 }
 
 void Applier::note_applied(TimePoint began) {
@@ -96,18 +96,19 @@ void Applier::note_applied(TimePoint began) {
 
 bool Applier::has_work() {
   MutexLock lock(mutex_);
-  if (is_lent_) return false;
-  if (stopping_ || installing_) return true;
-  return stalled_.ok() && ((!waiting_.empty() && !is_paced()) || unfinished_ || expects_work_);
+  if (holder_ == Holder::kInline) return false;
+  if (life_ == Life::kStopping || installing_) return true;
+  return !stall_ && (wants_turn_ || (!waiting_.empty() && !is_paced()));
 }
 
 bool Applier::is_paced() const {
-  return writes_resume_at_ != TimePoint() && !stopping_ && clock_.now() < writes_resume_at_;
+  return writes_resume_at_ != TimePoint() && life_ < Life::kStopping &&
+         clock_.now() < writes_resume_at_;
 }
 
 void Applier::expect_work() {
   MutexLock lock(mutex_);
-  expects_work_ = needs_machine_ = true;
+  wants_turn_ = wants_housekeeping_ = true;
 }
 
 TimePoint Applier::due() {
@@ -115,17 +116,10 @@ TimePoint Applier::due() {
   const Nanos pause = applied_.anybody_waits() ? Nanos(kExpiryStep) : look_every_;
   const TimePoint look = clock_.now() + pause;
   MutexLock lock(mutex_);
-  if (!stalled_.ok()) return retry_at_;
+  if (stall_) return stall_->retry_at;
   // Work that waits for the machine begins as soon as apply_inline() returns it.
-  if (expects_work_ || is_lent_) return look;
+  if (wants_turn_ || holder_ == Holder::kInline) return look;
   return std::min({look, machine_due_, is_paced() ? writes_resume_at_ : look});
-}
-
-bool Applier::claim_machine() {
-  MutexLock lock(mutex_);
-  expects_work_ = true;
-  is_claimed_ = !is_lent_;
-  return is_claimed_;
 }
 
 void Applier::expire_waiting() {
@@ -134,70 +128,154 @@ void Applier::expire_waiting() {
 }
 
 bool Applier::work() {
-  if (!claim_machine()) {
+  bool is_lent = false;
+  {
+    MutexLock lock(mutex_);
+    if (life_ == Life::kEnded) return false;
+    is_lent = wants_turn_ = holder_ == Holder::kInline;
+    if (!is_lent) holder_ = Holder::kApplyThread;
+  }
+  if (is_lent) {
     expire_waiting();
     return true;
   }
-  const bool goes_on = work_on_machine();
+  const bool goes_on = take_turn();
   MutexLock lock(mutex_);
-  is_claimed_ = false;
+  holder_ = Holder::kNobody;
   return goes_on;
 }
 
-bool Applier::work_on_machine() {
+bool Applier::take_turn() {
   MutexLock machine(machine_mutex_);
-  if (machine_.phase() != Phase::kLateRound && end_if_done()) {
-    if (machine_.phase() == Phase::kRanAhead)
-      (void)machine_.undo_run_ahead();  // the applier never uses the writer again
-    machine_.tell_not_applied_yet("the node is stopping");
-    run_jobs(refusal());
-    return false;
-  }
-  Status status = apply_waiting();
-  expire_waiting();
-  const bool is_asked = is_asked_to_install();
-  // The listener would judge a database that is about to be replaced, and request another one.
-  if (!is_asked) listener_.on_look();
-  // If the request has come meanwhile, the next call commits the round first.
-  const bool installs = machine_.phase() != Phase::kLateRound && is_asked;
-  if (is_held_up(status) && !installs && !is_stopping()) return true;
-  // The snapshot also replaces entries that could not be applied.
-  if (installs && (status.ok() || is_held_up(status))) status = install();
-  if (status.ok() && machine_.phase() == Phase::kRanAhead && has_log_ended())
-    status = machine_.undo_run_ahead();
-  if (status.ok() && is_between_rounds(machine_.phase())) status = keep_house();
-  if (status.ok() && machine_.open_entry()) status = run_open_entry();
-  if (status.ok()) {
+  Status status;
+  {
     MutexLock lock(mutex_);
-    machine_due_ =
-        machine_.phase() == Phase::kRanAhead ? TimePoint::max() : machine_.snapshots_due();
-    if (machine_.phase() == Phase::kLateRound) machine_due_ = clock_.now() + kOpenRoundStep;
-    writes_resume_at_ = machine_.writes_resume_at();
-    return true;
+    status = failure_;  // of an inline commit
   }
-  // Stopping does not wait for disk space: the remaining entries are in the log.
-  is_held_up(status) && is_stopping() ? leave(status) : fail(status);
-  run_jobs(refusal());
+  for (Step step = Step::kBegin; status.ok();) {
+    Order order = next_order(step);
+    step = order.step;
+    status = carry_out(std::move(order));
+    if (step >= Step::kRest) return step == Step::kRest;
+  }
+  bool is_stopping = false;
+  {
+    MutexLock lock(mutex_);
+    is_stopping = life_ == Life::kStopping;
+  }
+  abandon(status);
+  if (!is_stopping || !is_held_up(status)) listener_.on_failure(status);
   return false;
 }
 
-Status Applier::keep_house() {
+applying::Inbox Applier::inbox() const {
+  using enum applying::Inbox::Stall;
+  return {.life = life_,
+          .has_entries = !waiting_.empty(),
+          .has_snapshot = installing_.has_value(),
+          .wants_writer = wants_housekeeping_ || !jobs_.empty(),
+          .is_paced = is_paced(),
+          .stall = !stall_                           ? kNotYet
+                   : clock_.now() < stall_->retry_at ? kPauses
+                                                     : kRetryIsDue};
+}
+
+Applier::Order Applier::next_order(Step last) {
+  const Phase phase = machine_.phase();
+  const bool is_commit_due =
+      last == Step::kBegin && phase == Phase::kLateRound && clock_.now() >= machine_.commit_due();
+  MutexLock lock(mutex_);
+  CHECK(holder_ == Holder::kApplyThread && (!stall_ || phase == Phase::kHeldUp));
+  applying::Inbox now = inbox();
+  now.is_commit_due = is_commit_due;
+  Order order{.step = applying::next_step(last, phase, now), .may_wait = now.lets_round_wait()};
+  if (order.step == Step::kApply) {
+    order.entries.swap(waiting_);
+  } else if (order.step == Step::kExtend) {
+    order.entries.push_back(std::move(waiting_.front()));
+    waiting_.erase(waiting_.begin());
+  } else if (order.step == Step::kKeepHouse) {
+    wants_housekeeping_ = false;
+  } else if (order.step == Step::kRunAhead) {
+    open_entry_ = machine_.open_entry();
+    is_open_entry_lost_ = false;
+  } else if (order.step == Step::kEnd) {
+    life_ = Life::kEnded;
+  }
+  return order;
+}
+
+Status Applier::carry_out(Order order) {
+  switch (order.step) {
+    case Step::kApply:
+    case Step::kExtend:
+    case Step::kCommit:
+    case Step::kRetry:
+      return advance(std::move(order));
+    case Step::kInstall:
+      return install();
+    case Step::kUndo:
+      return machine_.undo_run_ahead();
+    case Step::kKeepHouse:
+      return keep_house();
+    case Step::kRunAhead:
+      return run_ahead();
+    case Step::kPoll:
+      poll();
+      break;
+    case Step::kRest:
+      rest();
+      break;
+    case Step::kEnd:
+      end();
+      break;
+    case Step::kAbandon:
+      abandon(stalled());
+      break;
+    case Step::kBegin:
+      break;
+  }
+  return {};
+}
+
+Status Applier::advance(Order order) {
+  // The machine has already spent time on the changes that are pending.
+  const Phase phase = machine_.phase();
+  const bool goes_on = phase == Phase::kLateRound || phase == Phase::kRanAhead;
+  const TimePoint began = clock_.now() - (goes_on ? last_took() : Nanos(0));
+  const Status status = order.entries.empty()
+                            ? machine_.resume()
+                            : machine_.apply(std::move(order.entries), order.may_wait);
+  if (is_held_up(status)) {
+    stall(status);
+    return {};
+  }
+  RETURN_IF_ERROR(status);
+  if (phase == Phase::kHeldUp) {
+    MutexLock lock(mutex_);
+    if (std::exchange(stall_, std::nullopt)) log("store", "resumed applying log entries");
+  }
+  note_applied(began);
+  return {};
+}
+
+void Applier::poll() {
+  expire_waiting();
   {
     MutexLock lock(mutex_);
-    needs_machine_ = false;
+    // The listener would judge a database that is about to be replaced, and request another one.
+    if (installing_) return;
   }
+  listener_.on_look();
+}
+
+Status Applier::keep_house() {
   RETURN_IF_ERROR(machine_.make_space());  // for dry runs
   run_jobs(&machine_);
   return machine_.poll_snapshots();
 }
 
-Status Applier::run_open_entry() {
-  {
-    MutexLock lock(mutex_);
-    if (!waiting_.empty() || installing_ || !expects_entries_) return {};
-    open_entry_ = machine_.open_entry();
-    is_open_entry_lost_ = false;
-  }
+Status Applier::run_ahead() {
   if (machine_.phase() == Phase::kRanAhead) return {};
   const TimePoint began = clock_.now();
   const Status status = machine_.run_ahead([this] { return is_open_entry_lost_.load(); });
@@ -205,53 +283,34 @@ Status Applier::run_open_entry() {
   return status;
 }
 
-bool Applier::has_log_ended() {
+void Applier::rest() {
+  const Phase phase = machine_.phase();
   MutexLock lock(mutex_);
-  return !expects_entries_ && waiting_.empty();
+  machine_due_ = phase == Phase::kLateRound  ? clock_.now() + kLateRoundStep
+                 : phase == Phase::kRanAhead ? TimePoint::max()
+                                             : machine_.snapshots_due();
+  writes_resume_at_ = machine_.writes_resume_at();
 }
 
-void Applier::expect_no_entries() {
-  MutexLock lock(mutex_);
-  expects_entries_ = false;
-  expects_work_ = true;
-  if (open_entry_) is_open_entry_lost_ = true;
+void Applier::end() {
+  // An error does not matter, because the writer is never used again.
+  if (machine_.phase() == Phase::kRanAhead) (void)machine_.undo_run_ahead();
+  machine_.tell_not_applied_yet("the node is stopping");
+  run_jobs(refusal());
 }
 
-Status Applier::apply_waiting() {
-  std::optional<Status> unfinished;
-  std::vector<raft::Committed> entries;
-  const bool is_open = machine_.phase() == Phase::kLateRound;
-  bool may_wait = !is_open || clock_.now() < machine_.commit_due();
+void Applier::abandon(const Status& why) {
+  machine_.tell_not_applied_yet(why.text());
+  std::vector<raft::Committed> left;
   {
     MutexLock lock(mutex_);
-    expects_work_ = false;
-    if (!stalled_.ok() && (stopping_ || installing_ || clock_.now() < retry_at_)) return stalled_;
-    unfinished = unfinished_;
-    may_wait = may_wait && !needs_machine_ && jobs_.empty() && !installing_ && expects_entries_;
-    if (is_open && may_wait && !waiting_.empty()) {
-      entries.push_back(std::move(waiting_.front()));
-      waiting_.erase(waiting_.begin());
-    } else if (!is_open && !unfinished && !is_paced()) {
-      entries.swap(waiting_);
-    }
+    failure_ = why;
+    life_ = Life::kEnded;
+    left = std::exchange(waiting_, {});
   }
-  if (!unfinished && entries.empty() && (!is_open || may_wait)) return {};
-  if (unfinished && !is_held_up(*unfinished)) return *unfinished;
-  // The machine has already spent time on the entries of an open transaction.
-  const TimePoint began =
-      clock_.now() - (is_open || machine_.phase() == Phase::kRanAhead ? last_took() : Nanos(0));
-  const Status status =
-      entries.empty() ? machine_.resume() : machine_.apply(std::move(entries), may_wait);
-  if (is_held_up(status)) stall(status);
-  RETURN_IF_ERROR(status);
-  {
-    MutexLock lock(mutex_);
-    if (!stalled_.ok()) log("store", "resumed applying log entries");
-    stalled_ = {};
-    unfinished_.reset();
-  }
-  note_applied(began);
-  return {};
+  tell_not_applied_yet(left, why.text());
+  applied_.close(why);
+  run_jobs(refusal());
 }
 
 void Applier::stall(const Status& why) {
@@ -259,10 +318,8 @@ void Applier::stall(const Status& why) {
   {
     // A client that is told may try another write at once, which asks stalled(). So tell it later.
     MutexLock lock(mutex_);
-    if (stalled_.ok()) log("store", "paused applying log entries: {}", why.text());
-    stalled_ = why;
-    unfinished_ = why;
-    retry_at_ = clock_.now() + kPause;
+    if (!stall_) log("store", "paused applying log entries: {}", why.text());
+    stall_ = {why, clock_.now() + kPause};
     for (raft::Committed& entry : waiting_) {
       if (!entry.proposal) continue;
       entry.data = Bytes(entry.payload());
@@ -303,16 +360,11 @@ Status Applier::begin_install(const raft::Snapshot& snapshot) {
   return {};
 }
 
-bool Applier::is_asked_to_install() {
-  MutexLock lock(mutex_);
-  return installing_.has_value();
-}
-
 std::optional<Status> Applier::installed() {
   MutexLock lock(mutex_);
   if (!installing_) return Status();
-  if (!ended_) return std::nullopt;
-  return failed_.ok() ? Status(Code::kFailed, "the node is stopping") : failed_;
+  if (life_ != Life::kEnded) return std::nullopt;
+  return failure_.ok() ? Status(Code::kFailed, "the node is stopping") : failure_;
 }
 
 Status Applier::install() {
@@ -325,8 +377,7 @@ Status Applier::install() {
   RETURN_IF_ERROR(machine_.install(*received));
   {
     MutexLock lock(mutex_);
-    stalled_ = {};
-    unfinished_.reset();
+    stall_.reset();
     installing_.reset();
   }
   listener_.on_applied(machine_.now().index);
@@ -336,9 +387,9 @@ Status Applier::install() {
 void Applier::run_between(Job job) {
   {
     MutexLock lock(mutex_);
-    if (!ended_ && stalled_.ok()) {
+    if (life_ != Life::kEnded && !stall_) {
       jobs_.push_back(std::move(job));
-      expects_work_ = true;
+      wants_turn_ = true;
       return;
     }
   }
@@ -349,8 +400,8 @@ std::unique_ptr<snapshot::View> Applier::view_if_idle() {
   {
     MutexLock lock(mutex_);
     // The caller may be a write's callback, whose thread must not try the lock that it holds.
-    if (is_claimed_ || is_lent_) return nullptr;
-    if (!waiting_.empty() || unfinished_ || installing_ || ended_) return nullptr;
+    if (holder_ != Holder::kNobody) return nullptr;
+    if (!waiting_.empty() || installing_ || life_ == Life::kEnded) return nullptr;
     if (!machine_mutex_.try_lock()) return nullptr;
   }
   MutexLock machine(machine_mutex_, std::adopt_lock);
@@ -379,42 +430,20 @@ void Applier::run_jobs(const Result<Machine*>& machine) {
 
 Status Applier::stalled() {
   MutexLock lock(mutex_);
-  return failed_.ok() ? stalled_ : failed_;
+  return failure_.ok() && stall_ ? stall_->why : failure_;
+}
+
+void Applier::expect_no_entries() {
+  MutexLock lock(mutex_);
+  life_ = std::max(life_, Life::kDraining);
+  wants_turn_ = true;
+  if (open_entry_) is_open_entry_lost_ = true;
 }
 
 void Applier::stop() {
   expect_no_entries();
   MutexLock lock(mutex_);
-  stopping_ = true;
-}
-
-bool Applier::is_stopping() {
-  MutexLock lock(mutex_);
-  return stopping_;
-}
-
-bool Applier::end_if_done() {
-  MutexLock lock(mutex_);
-  ended_ = stopping_ && waiting_.empty() && !unfinished_;
-  return ended_;
-}
-
-void Applier::leave(const Status& why) {
-  machine_.tell_not_applied_yet(why.text());
-  std::vector<raft::Committed> left;
-  {
-    MutexLock lock(mutex_);
-    failed_ = why;
-    ended_ = true;
-    left = std::exchange(waiting_, {});
-  }
-  tell_not_applied_yet(left, why.text());
-  applied_.close(why);
-}
-
-void Applier::fail(const Status& why) {
-  leave(why);
-  listener_.on_failure(why);
+  life_ = std::max(life_, Life::kStopping);
 }
 
 }  // namespace rqlite::replica

@@ -11,30 +11,52 @@
 #include "common/base/unique_function.h"
 #include "storage/raft/state_machine.h"
 #include "storage/replica/apply/machine.h"
+#include "storage/replica/apply/next_step.h"
 #include "storage/replica/reads/applied_index.h"
 #include "storage/snapshot/past.h"
 #include "storage/snapshot/snapshot_record.h"
 
 namespace rqlite::replica {
 
-// Applies committed entries to the machine, in steps that another class calls: the apply thread, or
-// a simulation.
+// Applies committed entries to the machine, in turns that another class calls: the apply thread, or
+// a simulation. next_step.h decides the steps of each turn. Three states say what may happen.
 //
-// Inline commit: a thread that has proposed a write may apply it with apply_inline(), in place of
-// work(), because waking the apply thread would take longer.
+// The Phase of the machine says what the writer may be used for:
 //
-// Batching: entries that arrive while a round is applied form the next one. A late round gets them
-// one at a time, and is committed before a job, a requested snapshot or a stop.
-// Bound: the driver limits the entries that are handed over but not yet applied. Full disk: work()
-// retries until there is space, and the node stays up. Waiting writers fail with kUnknown, and
-// stalled() returns the reason.
+//             queued batches                 an open entry               run it
+//   LateRound <──────────── Idle ─────────────────────────> OpenEntry ──────────> RanAhead
+//       │                   ^ ^ ^      any entry or snapshot    │     <──────────    │
+//       └─── commit ────────┘ │ └───────────────────────────────┴──────── undo ──────┘
+//                             │ retry, or a snapshot
+//                           HeldUp <── an error, from any phase
 //
-// Open entries: work() runs one ahead while it is the last entry, and stops that run when any entry
-// but its Keep arrives. Jobs and snapshots wait until the run is kept or undone.
+//   phase       the writer has              who may use it
+//   Idle        no changes pending          entries, a snapshot's installation, jobs, views and
+//   OpenEntry   no changes pending            this node's own snapshots
+//   LateRound   an open transaction         only further entries, one at a time, and the commit.
+//   That
+//                                           comes before a job, a requested snapshot or a stop
+//   RanAhead    commits that nobody sees    only the next entry, an installation and the undo. Any
+//                                           entry but the Keep also stops a run that is under way
+//   HeldUp      a part of a round           only a retry and an installation. Jobs are refused
+//
+// The Holder says which thread has the machine. Another one never waits for it:
+//
+//   Nobody        a caller of view_if_idle() may borrow it for a moment, between rounds
+//   ApplyThread   during work()
+//   Inline        during apply_inline(): a thread applies the write that it has proposed, in Idle,
+//                 because waking the apply thread would take longer
+//
+// The Life goes from Running over Draining and Stopping to Ended. A final error ends it at once.
+//
+// Batching: entries that arrive while a round is applied form the next one. Bound: the driver
+// limits the entries that are handed over but not yet applied. Full disk: the applier is *stalled*
+// in HeldUp, and retries until there is space. Waiting writers fail with kUnknown.
 //
 // Threads: work() is called by one thread, apply() and begin_install() by the Raft thread, and the
 // others by any. "The Raft thread" is the one that runs the current round, which may be a
-// connection's (raft/driver_thread.h). It never runs SQL.
+// connection's (raft/driver_thread.h). It never runs SQL. No callback is called under `mutex_`,
+// because it may write again.
 class Applier {
  public:
   // Receives events on the thread that applies entries, unless noted otherwise. Must not block.
@@ -64,7 +86,7 @@ class Applier {
   // has_work() afterwards.
   void apply_inline() EXCLUDES(machine_mutex_, mutex_);
 
-  // Does what there is to do. Returns false once this was stopped or has failed: the last call.
+  // Takes one turn. Returns false once this was stopped or has failed: the last call.
   bool work() EXCLUDES(machine_mutex_, mutex_);
   // Whether work() must be called now.
   [[nodiscard]] bool has_work() EXCLUDES(mutex_);
@@ -106,37 +128,50 @@ class Applier {
   void stop() EXCLUDES(mutex_);
 
  private:
-  // Keeps apply_inline() from taking the machine. Returns false if it has it already.
-  bool claim_machine() EXCLUDES(mutex_);
-  // The rest of work().
-  bool work_on_machine() EXCLUDES(machine_mutex_, mutex_);
-  // Applies the entries that wait. A temporary error means that they still do.
-  Status apply_waiting() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  // What the machine does between two batches.
+  using Life = applying::Life;
+  using Step = applying::Step;
+  enum class Holder : std::uint8_t { kNobody, kApplyThread, kInline };
+
+  // A step, with what it has taken from the inbox.
+  struct Order {
+    Step step = Step::kBegin;
+    std::vector<raft::Committed> entries = {};
+    bool may_wait = false;  // their round
+  };
+  struct Stall {
+    Status why;
+    TimePoint retry_at;
+  };
+
+  // The part of work() that has the machine.
+  bool take_turn() EXCLUDES(machine_mutex_, mutex_);
+  // Decides and takes under one lock, so that no other thread comes in between.
+  Order next_order(Step last) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  [[nodiscard]] applying::Inbox inbox() const REQUIRES(mutex_);
+  [[nodiscard]] bool is_paced() const REQUIRES(mutex_);
+  // An error is final.
+  Status carry_out(Order order) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+
+  // The steps. Without entries, advance() commits or retries.
+  Status advance(Order order) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  void poll() EXCLUDES(mutex_);
+  Status install() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   Status keep_house() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  Status run_open_entry() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  // Whether no entry will ever follow those that the machine has.
-  [[nodiscard]] bool has_log_ended() EXCLUDES(mutex_);
+  Status run_ahead() REQUIRES(machine_mutex_);
+  void rest() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  void end() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+  // Ends with entries still unapplied, and fails everything that waits.
+  void abandon(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
+
   // Notes that the disk is full, and tells those who wait.
   void stall(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   void note_applied(TimePoint began) REQUIRES(machine_mutex_);
-  // Whether begin_install() was called for a snapshot that is not installed yet.
-  [[nodiscard]] bool is_asked_to_install() EXCLUDES(mutex_);
-  Status install() REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // An error refuses them.
   void run_jobs(const Result<Machine*>& machine) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
   // The error for a job that cannot run.
   [[nodiscard]] Status refusal() EXCLUDES(mutex_);
-  // Whether entries must wait, so that a snapshot gains on them.
-  [[nodiscard]] bool is_paced() const REQUIRES(mutex_);
-  [[nodiscard]] bool is_stopping() EXCLUDES(mutex_);
-  // Refuses further entries if this is stopping and all are applied. Returns whether it does.
-  bool end_if_done() EXCLUDES(mutex_);
-  // Fails everything that waits, with entries still unapplied.
-  void leave(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
-  void fail(const Status& why) REQUIRES(machine_mutex_) EXCLUDES(mutex_);
 
-  // Held by work(). apply_inline() and view_if_idle() only try to take it.
+  // Held by the Holder, and by view_if_idle().
   Mutex machine_mutex_;
   Machine& machine_ GUARDED_BY(machine_mutex_);
   execution::RunningRequest& running_;
@@ -150,28 +185,24 @@ class Applier {
   std::atomic<bool> is_open_entry_lost_{false};  // written under mutex_
 
   Mutex mutex_;
+  Life life_ GUARDED_BY(mutex_) = Life::kRunning;
+  Holder holder_ GUARDED_BY(mutex_) = Holder::kNobody;
+  std::optional<Stall> stall_ GUARDED_BY(mutex_);  // only in Phase::kHeldUp
+  Status failure_ GUARDED_BY(mutex_);              // which ends this, or has done so
+
+  // The inbox.
+  std::vector<raft::Committed> waiting_ GUARDED_BY(mutex_);
+  std::vector<Job> jobs_ GUARDED_BY(mutex_);
   std::optional<snapshot::ReceivedSnapshot> expected_ GUARDED_BY(mutex_);
   std::optional<snapshot::ReceivedSnapshot> installing_ GUARDED_BY(mutex_);
-  std::vector<raft::Committed> waiting_ GUARDED_BY(mutex_);
-  // Why the machine did not finish its entries, which come before those.
-  std::optional<Status> unfinished_ GUARDED_BY(mutex_);
-  std::vector<Job> jobs_ GUARDED_BY(mutex_);
+  bool wants_turn_ GUARDED_BY(mutex_) = false;          // until the next one begins
+  bool wants_housekeeping_ GUARDED_BY(mutex_) = false;  // from expect_work() until that step
   // The machine's open entry, from when it may run until the next entry is here.
   std::optional<raft::Index> open_entry_ GUARDED_BY(mutex_);
-  bool expects_entries_ GUARDED_BY(mutex_) = true;
-  bool expects_work_ GUARDED_BY(mutex_) = false;
-  bool needs_machine_ GUARDED_BY(mutex_) = false;  // from expect_work() to the next keep_house()
-  // apply_inline() has the machine. work() does not wait for it, because the entry may take long.
-  bool is_lent_ GUARDED_BY(mutex_) = false;
-  bool is_claimed_ GUARDED_BY(mutex_) = false;  // work() has the machine, or is about to
-  // The machine's, as of the last work().
+
+  // The machine's, as of the last turn.
   TimePoint machine_due_ GUARDED_BY(mutex_);
   TimePoint writes_resume_at_ GUARDED_BY(mutex_);
-  bool stopping_ GUARDED_BY(mutex_) = false;
-  bool ended_ GUARDED_BY(mutex_) = false;
-  Status stalled_ GUARDED_BY(mutex_);
-  TimePoint retry_at_ GUARDED_BY(mutex_);  // while stalled
-  Status failed_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rqlite::replica
