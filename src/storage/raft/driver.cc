@@ -140,6 +140,9 @@ void Driver::step(BytesView message) {
   failed_ = find_rollback(*content, message, core_);
   if (!failed_.ok()) return;
   handover_.heard(content->from, content->has_room);
+  // Until the next tick, writes could take all of that member's reserve.
+  if (!content->has_room && has_led_at_tick_)
+    is_majority_full_ = handover_.is_majority_full(options_.id, members_);
   // Without room, ignore a request to take over. The leader goes on and may ask another member.
   if (content->hands_over && !(machine_.stalled().ok() && log_.has_room())) return;
   // If no member has space for more data, any of them can lead.
@@ -162,7 +165,6 @@ void Driver::tick() {
   reads_.ask_again(core_);
   if (core_.take_snapshot_wanted()) machine_.snapshot_wanted();
   can_write_ = machine_.stalled().ok() && log_.has_room();
-  has_room_ = can_write_ && !machine_.is_disk_full();
   handover_.tick();
   // A new leader has not heard from all members yet.
   const bool leads = status().role == Role::kLeader;
@@ -368,7 +370,7 @@ void Driver::send(const std::vector<Core::Outgoing>& messages) {
     BytesView bytes = message.bytes;
     Bytes extended;
     if (is_heartbeat(message)) bytes = extended = with_leader_commit(bytes, core_.status().commit);
-    if (!has_room_ && message.kind != MessageKind::kSnapshot)
+    if ((!can_write_ || machine_.is_disk_full()) && message.kind != MessageKind::kSnapshot)
       bytes = extended = without_room(bytes);
     transport_.send(message.to, message.kind, bytes);
   }

@@ -123,7 +123,7 @@ class Driver {
   // Whether, as of the last tick, this member can apply entries and its log has room for more. If
   // not, or if StateMachine::is_disk_full(), its messages say that it has no free space.
   [[nodiscard]] bool can_write() const { return can_write_; }
-  // Whether, as of the last tick, this member leads and its majority needs a full voter.
+  // Whether this member leads and its majority needs a full voter. It ends only at a tick.
   [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
 
   // Whether, as of the last tick, this member leads but no majority stores its entries.
@@ -195,7 +195,6 @@ class Driver {
   Status failed_;
   Handover handover_;
   bool can_write_ = true;
-  bool has_room_ = true;
   bool is_majority_full_ = false;
   bool has_led_at_tick_ = false;
   bool no_room_ = false;               // for a proposal since the last tick

@@ -102,6 +102,17 @@ TEST_F(FullLeaderTest, AsksNobodyWhileOthersAreFull) {
   EXPECT_EQ(asked_, Asked{2});
 }
 
+TEST_F(FullLeaderTest, HearsOfAFullMajorityBeforeTheNextTick) {
+  begin_recording_handovers();
+  driver->tick();
+  deliver(from(3, Type::kHeartbeatResponse, term()));
+  for (const std::uint64_t member : {2, 3}) {
+    EXPECT_FALSE(driver->is_majority_full());
+    driver->step(without_room(encode_message(from(member, Type::kHeartbeatResponse, term()))));
+  }
+  EXPECT_TRUE(driver->is_majority_full());
+}
+
 TEST_F(FullLeaderTest, AsksNoMemberThatLacksCommittedEntries) {
   begin_recording_handovers();
   fill_disk();
