@@ -35,6 +35,7 @@ constexpr const char* kWouldWrite = "attempt to change database via query operat
 constexpr int kShortStatements = 32;
 constexpr int kShortWatches = 5;  // each after a number of steps
 constexpr std::size_t kShortBytes = 32 * 1024;
+constexpr std::size_t kShortSqlBytes = 16 * 1024;  // a longer text may take long to prepare
 constexpr std::chrono::microseconds kShortTimeMax{2000};
 // A result up to this size can be kept in memory until its client takes it.
 constexpr std::size_t kSmallBytes = 256 * 1024;
@@ -262,7 +263,8 @@ Error QueryRunner::run_text(BytesView sql, const std::vector<command::Parameter>
   Error error;
   sqlite::StatementCache::Entry* cached = cache_.find(sql);
   if (must_be_short_) {
-    too_long_ = cached == nullptr || !cached->shape.single || cached->length.is_long();
+    too_long_ = cached == nullptr || sql.size() > kShortSqlBytes || !cached->shape.single ||
+                cached->length.is_long();
     if (too_long_) {
       if (cached != nullptr) cached->length.note_run(false);
       return {};

@@ -43,8 +43,8 @@ class RunLength {
 class StatementCache {
  public:
   struct Limits {
-    std::size_t bytes_max = 8 << 20;        // for all statements but the last one used
-    std::size_t sql_bytes_max = 16 * 1024;  // longer texts are not kept
+    std::size_t bytes_max = 8 << 20;       // for all statements but the last one used
+    std::size_t sql_bytes_max = 64 << 10;  // longer texts are not kept; 2,000 columns fit
   };
 
   // A text and what is known about it. `statement` may have no value: it is prepared on first use,
