@@ -60,12 +60,15 @@ bool wants_redirect(LocalNode& node, const net::Request& request) {
   return !leader || !leader->is_self;
 }
 
+void redirect_to_leader(const SharedOperation& operation, PendingRequest& pending) {
+  redirect(pending, operation->proxy_options(pending.node(), pending.request()));
+}
+
 void proxy_to_leader(const SharedOperation& operation, PendingRequest& pending,
                      forwarding::Repeat repeat, Nanos within) {
   LocalNode& node = pending.node();
   net::Request& request = pending.request();
   ProxyOptions options = operation->proxy_options(node, request);
-  if (wants_redirect(node, request)) return redirect(pending, options);
   const auto attempts =
       std::clamp<std::int64_t>(request.parameters.number("retries", 0), 1, kAttemptsMax);
   const forwarding::RetryPolicy::Terms terms{

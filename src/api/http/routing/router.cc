@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/http/routing/after_queue.h"
+#include "api/http/routing/destination.h"
 #include "api/http/routing/proxy_to_leader.h"
 #include "api/http/routing/read_level.h"
 #include "cluster/forwarding/forwarder.h"
@@ -31,10 +32,47 @@ bool may_forward(const LocalNode& node, const net::Request& request) {
   return node.is_open() && !request.is_forwarded;
 }
 
-// If not, this node answers: it leads, or it can only report that there is no leader.
-bool is_for_leader(LocalNode& node, const net::Request& request, Repeat repeat) {
-  return may_forward(node, request) &&
-         (node.cluster()->forwarder().forwards(repeat) || wants_redirect(node, request));
+class RequestAtNode final : public Situation {
+ public:
+  RequestAtNode(LocalNode& node, const net::Request& request) : node_(node), request_(request) {}
+
+  bool is_open() override { return node_.is_open(); }
+  bool is_forwarded() override { return request_.is_forwarded; }
+  bool has_level_none() override { return level() == execution::Level::kNone; }
+  bool wants_redirect() override { return http::wants_redirect(node_, request_); }
+  bool forwards(Repeat repeat) override { return node_.cluster()->forwarder().forwards(repeat); }
+  forwarding::Forwarder::Place place_of_ready_leader() override {
+    if (request_.parameters.has("noleader")) return forwarding::Forwarder::Place::kHere;
+    return node_.cluster()->forwarder().place_of_ready_leader();
+  }
+
+  // Stays the same, although the meaning of `auto` changes with the membership.
+  execution::Level level() {
+    if (!level_) level_ = level_of(request_.parameters, node_.member());
+    return *level_;
+  }
+
+ private:
+  LocalNode& node_;
+  const net::Request& request_;
+  std::optional<execution::Level> level_;
+};
+
+Destination destination_at(LocalNode& node, const net::Request& request, Policy policy) {
+  RequestAtNode situation(node, request);
+  return destination_of(policy, situation);
+}
+
+// If not, this node answers a read: it leads, or it can only report that there is no leader.
+bool is_for_leader(LocalNode& node, const net::Request& request) {
+  return destination_at(node, request, Policy::kRead) != Destination::kHere;
+}
+
+// Precondition: `destination` is kLeader or kRedirect.
+void pass_on(const SharedOperation& operation, const Pending& pending, Policy policy,
+             Destination destination) {
+  if (destination == Destination::kRedirect) return redirect_to_leader(operation, *pending);
+  proxy_to_leader(operation, *pending, repeat_of(policy));
 }
 
 // Whether a read that is for the leader should try read_on_follower() first.
@@ -87,26 +125,24 @@ void read_on_follower(const SharedOperation& operation, const Pending& pending,
       });
 }
 
-void route_to_leader(const SharedOperation& operation, const Pending& pending, Repeat repeat) {
+void route_to_leader(const SharedOperation& operation, const Pending& pending, Policy policy) {
   const net::Request& request = pending->request();
-  if (is_for_leader(pending->node(), request, repeat)) {
-    return proxy_to_leader(operation, *pending, repeat);
-  }
+  const Destination destination = destination_at(pending->node(), request, policy);
+  if (destination != Destination::kHere) return pass_on(operation, pending, policy, destination);
   attempt_here(operation, pending, {.on_rejected = rejection_to_sender(request, pending->reply())});
 }
 
 // Takes no PendingRequest, so that a read on this node allocates none.
 void route_by_level(const SharedOperation& operation, LocalNode& node, net::Request&& request,
                     std::shared_ptr<net::Reply> reply) {
-  if (is_for_leader(node, request, Repeat::kRead)) {
-    const execution::Level level = level_of(request.parameters, node.member());
-    if (level != execution::Level::kNone) {
-      const Nanos within = level == execution::Level::kLinearizable
-                               ? linearizable_timeout_of(request.parameters)
-                               : Nanos::max();
-      return route_read(operation, make_pending(node, std::move(request), std::move(reply)), level,
-                        within);
-    }
+  RequestAtNode situation(node, request);
+  if (destination_of(Policy::kByLevel, situation) != Destination::kHere) {
+    const execution::Level level = situation.level();
+    const Nanos within = level == execution::Level::kLinearizable
+                             ? linearizable_timeout_of(request.parameters)
+                             : Nanos::max();
+    return route_read(operation, make_pending(node, std::move(request), std::move(reply)), level,
+                      within);
   }
   Attempt attempt{.on_rejected = rejection_to_sender(request, reply)};
   operation->run(node, request, std::move(reply), std::move(attempt));
@@ -116,8 +152,9 @@ void route_by_level(const SharedOperation& operation, LocalNode& node, net::Requ
 void write_on_leader(const SharedOperation& operation, const Pending& pending) {
   LocalNode& node = pending->node();
   const net::Request& request = pending->request();
-  if (is_for_leader(node, request, Repeat::kWrite)) {
-    return proxy_to_leader(operation, *pending, Repeat::kWrite);
+  const Destination destination = destination_at(node, request, Policy::kWrite);
+  if (destination != Destination::kHere) {
+    return pass_on(operation, pending, Policy::kWrite, destination);
   }
   if (may_forward(node, request)) return attempt_as_leader(operation, pending, write_on_leader);
   Attempt attempt;
@@ -134,7 +171,7 @@ void route_write(const SharedOperation& operation, const Pending& pending) {
 }
 
 bool would_read_on_follower(LocalNode& node, const net::Request& request) {
-  return is_for_leader(node, request, Repeat::kRead) &&
+  return is_for_leader(node, request) &&
          is_for_follower(node, request, level_of(request.parameters, node.member()),
                          linearizable_timeout_of(request.parameters));
 }
@@ -151,8 +188,7 @@ void route_likely_read(const SharedOperation& operation, const Pending& pending)
 void route_by_statements(const SharedOperation& operation, const Pending& pending) {
   LocalNode& node = pending->node();
   net::Request& request = pending->request();
-  if (is_for_leader(node, request, Repeat::kWrite) &&
-      level_of(request.parameters, node.member()) == execution::Level::kNone) {
+  if (destination_at(node, request, Policy::kByStatements) == Destination::kHereIfItReads) {
     const auto as_write = [=] { pending->reply()->post([=] { route_write(operation, pending); }); };
     return attempt_here(operation, pending, {.on_write = as_write});
   }
@@ -175,8 +211,9 @@ void route_by_statements(const SharedOperation& operation, const Pending& pendin
 void route_once(const SharedOperation& operation, const Pending& pending) {
   LocalNode& node = pending->node();
   const net::Request& request = pending->request();
-  if (is_for_leader(node, request, Repeat::kOnce)) {
-    return proxy_to_leader(operation, *pending, Repeat::kOnce);
+  const Destination destination = destination_at(node, request, Policy::kOnce);
+  if (destination != Destination::kHere) {
+    return pass_on(operation, pending, Policy::kOnce, destination);
   }
   if (may_forward(node, request)) return attempt_as_leader(operation, pending, route_once);
   attempt_here(operation, pending, {});
@@ -184,15 +221,13 @@ void route_once(const SharedOperation& operation, const Pending& pending) {
 
 void route_to_ready_leader(const SharedOperation& operation, const Pending& pending,
                            TimePoint wait_until) {
-  using Place = forwarding::Forwarder::Place;
   LocalNode& node = pending->node();
   const net::Request& request = pending->request();
   const std::shared_ptr<net::Reply>& reply = pending->reply();
-  if (!node.is_open()) return reply->send(not_open_yet());
-  forwarding::Forwarder& forwarder = node.cluster()->forwarder();
-  const Place place =
-      request.parameters.has("noleader") ? Place::kHere : forwarder.place_of_ready_leader();
-  if (place == Place::kNotYet) {
+  const Destination destination = destination_at(node, request, Policy::kReadyLeader);
+  if (destination == Destination::kRefusedNotOpen) return reply->send(not_open_yet());
+  if (destination == Destination::kNotYet) {
+    forwarding::Forwarder& forwarder = node.cluster()->forwarder();
     return forwarder.await_next_leader(wait_until, [=, &node](bool has_leader) {
       if (!has_leader) {
         return reply->send(node.member().is_leader() ? retry_later("store not ready")
@@ -206,9 +241,11 @@ void route_to_ready_leader(const SharedOperation& operation, const Pending& pend
     return reply->send(
         net::Response::text(level.code() == Code::kNoLeader ? 503 : 501, level.text()));
   }
-  if (place == Place::kHere) return attempt_here(operation, pending, {});
-  if (request.is_forwarded) return reply->send(retry_later("the leader has changed"));
-  proxy_to_leader(operation, *pending, Repeat::kOnce);
+  if (destination == Destination::kHere) return attempt_here(operation, pending, {});
+  if (destination == Destination::kRefusedLeaderChanged) {
+    return reply->send(retry_later("the leader has changed"));
+  }
+  pass_on(operation, pending, Policy::kReadyLeader, destination);
 }
 
 void route_by_policy(Policy policy, const SharedOperation& operation, LocalNode& node,
@@ -217,15 +254,14 @@ void route_by_policy(Policy policy, const SharedOperation& operation, LocalNode&
   const auto pending = [&] { return make_pending(node, std::move(request), std::move(reply)); };
   switch (policy) {
     case Policy::kRead:
-      return route_to_leader(operation, pending(), Repeat::kRead);
+    case Policy::kCommand:
+      return route_to_leader(operation, pending(), policy);
     case Policy::kByLevel:
       return route_by_level(operation, node, std::move(request), std::move(reply));
     case Policy::kWrite:
       return route_write(operation, pending());
     case Policy::kByStatements:
       return route_by_statements(operation, pending());
-    case Policy::kCommand:
-      return route_to_leader(operation, pending(), Repeat::kCommand);
     case Policy::kOnce:
       return route_once(operation, pending());
     case Policy::kReadyLeader:
@@ -241,7 +277,7 @@ Routing routed(Policy policy, Operation operation) {
 }
 
 bool reads_here(LocalNode& node, const net::Request& request, execution::Level level) {
-  return level == execution::Level::kNone || !is_for_leader(node, request, Repeat::kRead);
+  return level == execution::Level::kNone || !is_for_leader(node, request);
 }
 
 OnRejected rejection_to_sender(const net::Request& request,
@@ -252,6 +288,9 @@ OnRejected rejection_to_sender(const net::Request& request,
 
 void route_read(const SharedOperation& operation, const Pending& pending, execution::Level level,
                 Nanos within) {
+  if (wants_redirect(pending->node(), pending->request())) {
+    return redirect_to_leader(operation, *pending);
+  }
   if (!is_for_follower(pending->node(), pending->request(), level, within)) {
     return proxy_to_leader(operation, *pending, Repeat::kRead, within);
   }
