@@ -357,7 +357,7 @@ void add_store_metrics(MetricsText& text, replica::Store& store) {
              "Age of the write that this node applies, for which all others wait; 0 without one.",
              running ? running->time : Nanos(0));
   text.gauge("rqlite_store_stalled",
-             "1 while entries cannot be stored or applied here, as when the disk is full.",
+             "Whether entries cannot be stored or applied here, as when the disk is full.",
              report.stalled ? 1 : 0);
   text.gauge("rqlite_store_disk_full",
              "1 while this node, or the majority that it leads, has no disk space for new rows.",
