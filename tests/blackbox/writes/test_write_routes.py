@@ -1,6 +1,7 @@
 """A write has the same effects on every route of write_routes.py. Each feature that sees writes has one test.
 
 To show that a feature has ignored a write, a test waits until it has seen a later one.
+RQLITE_AT_SCALE=1 repeats every case of a limited user with a token that only a pattern knows.
 """
 
 import gzip
