@@ -192,8 +192,12 @@ def test_stalled_uploads_and_crashes_lose_no_write_silently(container, stalling_
         else:
             node.flags = tuple(each.replace("storage.json", "stalling.json") for each in node.flags)
         node.launch()
-        eventually(node.is_ready, within=120)
-        return node
+        eventually(lambda: node.is_ready() or "handed over" in node.log(), within=120)
+        if node.is_ready():
+            return node
+        # It was silent for so long that the old container has resumed, so the deployment has failed.
+        assert node.stop() == 0
+        return deploy(is_earlier)
 
     old = deploy(is_earlier=bool(EARLIER))
     old.client.must(TABLE)
