@@ -192,7 +192,7 @@ def test_stalled_uploads_and_crashes_lose_no_write_silently(container, stalling_
         else:
             node.flags = tuple(each.replace("storage.json", "stalling.json") for each in node.flags)
         node.launch()
-        eventually(lambda: node.is_ready() or "handed over" in node.log(), within=120)
+        eventually(lambda: node.is_ready() or "] handed over" in node.log(), within=120)
         if node.is_ready():
             return node
         # It was silent for so long that the old container has resumed, so the deployment has failed.
