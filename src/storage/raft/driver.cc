@@ -139,7 +139,7 @@ void Driver::step(BytesView message) {
   // Checked first, because the core assumes that no data was rolled back.
   failed_ = find_rollback(*content, message, core_);
   if (!failed_.ok()) return;
-  handover_.heard(content->from, content->has_room);
+  handover_.heard(content->from, content->has_room, content->free_bytes);
   // Until the next tick, writes could take all of that member's reserve.
   if (!content->has_room && has_led_at_tick_)
     is_majority_full_ = handover_.is_majority_full(options_.id, members_);
@@ -171,6 +171,10 @@ void Driver::tick() {
   is_majority_full_ = std::exchange(has_led_at_tick_, leads) && leads &&
                       handover_.is_majority_full(options_.id, members_);
   hand_over_if_full();
+}
+
+std::uint64_t Driver::majority_free_bytes() const {
+  return has_led_at_tick_ ? handover_.majority_free_bytes(options_.id, members_) : UINT64_MAX;
 }
 
 void Driver::look_if_stuck() {
@@ -370,6 +374,9 @@ void Driver::send(const std::vector<Core::Outgoing>& messages) {
     BytesView bytes = message.bytes;
     Bytes extended;
     if (is_heartbeat(message)) bytes = extended = with_leader_commit(bytes, core_.status().commit);
+    if (const std::uint64_t free = machine_.free_bytes(); free != UINT64_MAX && !has_led_at_tick_) {
+      bytes = extended = with_free_bytes(bytes, free);
+    }
     if ((!can_write_ || machine_.is_disk_full()) && message.kind != MessageKind::kSnapshot)
       bytes = extended = without_room(bytes);
     transport_.send(message.to, message.kind, bytes);

@@ -125,6 +125,8 @@ class Driver {
   [[nodiscard]] bool can_write() const { return can_write_; }
   // Whether this member leads and its majority needs a full voter. It ends only at a tick.
   [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
+  // See Handover::majority_free_bytes(). UINT64_MAX unless this member leads.
+  [[nodiscard]] std::uint64_t majority_free_bytes() const;
 
   // Whether, as of the last tick, this member leads but no majority stores its entries.
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }

@@ -270,6 +270,7 @@ void DriverThread::run_round() {
     status_ = driver_.status();
     can_write_ = driver_.can_write();
     is_majority_full_ = driver_.is_majority_full();
+    majority_free_bytes_ = driver_.majority_free_bytes();
     is_stuck_ = driver_.is_stuck();
     holding_back_ = driver_.holding_back();
   }

@@ -66,6 +66,7 @@ class DriverThread {
   [[nodiscard]] Core::Status status() EXCLUDES(mutex_);
   [[nodiscard]] bool can_write() EXCLUDES(mutex_);
   [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
+  [[nodiscard]] std::uint64_t majority_free_bytes() const { return majority_free_bytes_; }
   [[nodiscard]] bool is_stuck() EXCLUDES(mutex_);
 
  private:
@@ -104,7 +105,8 @@ class DriverThread {
   const std::function<void(const Status&)> on_failure_;
   StateMachine& machine_;
 
-  std::atomic<bool> is_majority_full_{false};  // each write asks
+  std::atomic<bool> is_majority_full_{false};                   // each write asks
+  std::atomic<std::uint64_t> majority_free_bytes_{UINT64_MAX};  // likewise
 
   Mutex turn_mutex_;  // held during a turn; taken before mutex_
   Driver& driver_ GUARDED_BY(turn_mutex_);

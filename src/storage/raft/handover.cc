@@ -1,5 +1,8 @@
 #include "storage/raft/handover.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace rqlite::raft {
 namespace {
 
@@ -23,6 +26,23 @@ bool Handover::is_majority_full(RaftId self, const Members& members) const {
     if (has_space == false) is_any_full = true;
   }
   return is_any_full && able <= members.voters.size() / 2;
+}
+
+std::uint64_t Handover::majority_free_bytes(RaftId self, const Members& members) const {
+  const auto free_bytes_of = [&](RaftId voter) -> std::optional<std::uint64_t> {
+    if (voter == self) return UINT64_MAX;
+    return has_room(voter).has_value() ? std::optional(heard_.at(voter).free_bytes) : std::nullopt;
+  };
+  std::optional<std::uint64_t> most;
+  for (const RaftId voter : members.voters) {
+    const std::optional<std::uint64_t> bytes = free_bytes_of(voter);
+    const auto has_as_much = [&](RaftId other) { return free_bytes_of(other) >= bytes; };
+    if (std::cmp_greater(std::ranges::count_if(members.voters, has_as_much),
+                         members.voters.size() / 2)) {
+      most = std::max(most, bytes);
+    }
+  }
+  return most.value_or(UINT64_MAX);
 }
 
 std::uint64_t Handover::last_asked(RaftId member) const {

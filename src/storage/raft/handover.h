@@ -25,8 +25,10 @@ class Handover {
   explicit Handover(std::uint64_t pause_ticks) : pause_ticks_(pause_ticks) {}
 
   void tick() { now_++; }
-  // A message arrived from `member`, which says whether that member has room.
-  void heard(RaftId member, bool has_room) { heard_[member] = {now_, has_room}; }
+  // A message arrived from `member`, which says whether that member has room, and perhaps how much.
+  void heard(RaftId member, bool has_room, std::uint64_t free_bytes = UINT64_MAX) {
+    heard_[member] = {now_, has_room, free_bytes};
+  }
 
   // Returns the member to ask now and records the request; nullopt if there is none. `has_all`
   // tells whether a member has every committed entry.
@@ -35,11 +37,15 @@ class Handover {
 
   // Whether a leader with free space would need a voter without any to commit.
   [[nodiscard]] bool is_majority_full(RaftId self, const Members& members) const;
+  // The most free space that all other voters of some majority have, of those that answer.
+  // UINT64_MAX if the leader needs none, or if they do not say.
+  [[nodiscard]] std::uint64_t majority_free_bytes(RaftId self, const Members& members) const;
 
  private:
   struct Heard {
     std::uint64_t at;
     bool has_room;
+    std::uint64_t free_bytes;
   };
 
   // Whether the member has free space; nullopt if it has not said so lately.

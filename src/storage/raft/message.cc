@@ -25,6 +25,7 @@ enum MessageField : protozero::pbf_tag_type {
   // Our own fields, which raft-rs skips.
   kNoRoomField = 1000,        // the sender has no room
   kLeaderCommitField = 1001,  // of a heartbeat
+  kFreeBytesField = 1002,
 };
 enum EntryField : protozero::pbf_tag_type { kEntryTermField = 2, kEntryIndexField = 3 };
 enum SnapshotField : protozero::pbf_tag_type { kDataField = 1, kMetadataField = 2 };
@@ -41,6 +42,7 @@ constexpr std::uint64_t kTimeoutNowType = 14;  // MsgTimeoutNow
 constexpr auto kType = tag_and_type(kTypeField, pbf_wire_type::varint);
 constexpr auto kNoRoom = tag_and_type(kNoRoomField, pbf_wire_type::varint);
 constexpr auto kLeaderCommit = tag_and_type(kLeaderCommitField, pbf_wire_type::varint);
+constexpr auto kFreeBytes = tag_and_type(kFreeBytesField, pbf_wire_type::varint);
 constexpr auto kTo = tag_and_type(kToField, pbf_wire_type::varint);
 constexpr auto kFrom = tag_and_type(kFromField, pbf_wire_type::varint);
 constexpr auto kTerm = tag_and_type(kTermField, pbf_wire_type::varint);
@@ -138,6 +140,9 @@ std::optional<MessageContent> peek_message(BytesView message) {
         case kNoRoom:
           content.has_room = !reader.get_bool();
           break;
+        case kFreeBytes:
+          content.free_bytes = reader.get_uint64();
+          break;
         case kLeaderCommit:
           content.leader_commit = Index(reader.get_uint64());
           break;
@@ -196,6 +201,12 @@ std::vector<EntryId> entries_of(BytesView message) {
 Bytes without_room(BytesView message) {
   Bytes bytes(message);
   protozero::pbf_writer(bytes).add_bool(kNoRoomField, true);
+  return bytes;
+}
+
+Bytes with_free_bytes(BytesView message, std::uint64_t free_bytes) {
+  Bytes bytes(message);
+  protozero::pbf_writer(bytes).add_uint64(kFreeBytesField, free_bytes);
   return bytes;
 }
 

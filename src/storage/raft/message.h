@@ -33,8 +33,9 @@ struct MessageContent {
   std::size_t entries = 0;
   std::size_t entry_bytes = 0;  // at least the size of their data
   std::optional<Snapshot> snapshot;
-  bool hands_over = false;  // the sender leads, and asks the receiver to take over
-  bool has_room = true;     // false if the sender reports that its disk is full
+  bool hands_over = false;                // the sender leads, and asks the receiver to take over
+  bool has_room = true;                   // false if the sender reports that its disk is full
+  std::uint64_t free_bytes = UINT64_MAX;  // of its disk, if it says; see with_free_bytes()
 };
 
 // Returns nullopt if `message` is invalid. It comes from the network and may contain anything.
@@ -45,6 +46,10 @@ std::vector<EntryId> entries_of(BytesView message);
 
 // Marks `message` as coming from a sender without room. Cores ignore the mark.
 Bytes without_room(BytesView message);
+
+// Adds a follower's free disk space. Cores ignore it, as do members of releases that do not know
+// it.
+Bytes with_free_bytes(BytesView message, std::uint64_t free_bytes);
 
 // Adds the leader's own commit index to a heartbeat, so that a follower that lacks entries knows
 // how far it is behind. Cores ignore it, as do members of releases that do not know it.

@@ -85,6 +85,8 @@ class StateMachine {
 
   // Whether it still applies entries, but has no disk space for more data.
   [[nodiscard]] virtual bool is_disk_full() { return false; }
+  // The disk space that applying an entry can take. UINT64_MAX: unknown.
+  [[nodiscard]] virtual std::uint64_t free_bytes() { return UINT64_MAX; }
 
   // The role, term, leader or transfer state changed.
   virtual void status_changed(const Core::Status& status) = 0;

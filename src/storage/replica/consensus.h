@@ -111,6 +111,7 @@ class Consensus {
   [[nodiscard]] raft::Core::Status status() const { return thread_->status(); }
   [[nodiscard]] bool can_write() const { return thread_->can_write(); }
   [[nodiscard]] bool is_majority_full() const { return thread_->is_majority_full(); }
+  [[nodiscard]] std::uint64_t majority_free_bytes() const { return thread_->majority_free_bytes(); }
   [[nodiscard]] bool is_stuck() const { return thread_->is_stuck(); }
   // Passes `then` the last index up to which each member's log is known to match this leader's; 0:
   // unknown.

@@ -120,6 +120,7 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   Resources measure() override { return gauge_->measure(*machine_); }
   std::int64_t growth() override { return machine_->extent().growth; }
   bool is_majority_full() override { return consensus_->is_majority_full(); }
+  std::uint64_t majority_free_bytes() override { return consensus_->majority_free_bytes(); }
   // Logs a change of leader, and this node's removal.
   void tell_news();
 

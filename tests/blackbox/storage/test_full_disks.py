@@ -243,6 +243,27 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
     assert leader.client.column("SELECT key FROM written") in (["after"], ["unknown", "after"])
 
 
+def test_no_delete_stalls_followers_that_have_less_space_than_the_leader(make_member, small_disks):
+    leader = make_member()
+    leader.start()
+    followers = [make_member(first=leader, directory=disk / "node") for disk in small_disks]
+    for node in followers:
+        node.start()
+    leader.client.must("CREATE TABLE logs(id INTEGER PRIMARY KEY, message)")
+    for _ in range(24):
+        leader.client.must("INSERT INTO logs(message) SELECT zeroblob(900) FROM generate_series(1, 1000)")
+    make_member.all.wait_until_equal()
+    for disk, node in zip(small_disks, followers):
+        assert node.client.send("POST", "/snapshot").status in (200, 204)
+        Ballast(disk).fill(6 * MEBI)
+    eventually(lambda: leader.client.status("store.disk_full"))
+    for _ in range(16):
+        assert "more space than is free" in leader.client.execute(["DELETE FROM logs WHERE id % 4 = 0"]).text
+        leader.client.must("DELETE FROM logs WHERE id IN (SELECT id FROM logs ORDER BY id LIMIT 500)")
+    make_member.all.wait_until_equal()
+    assert not any("paused applying" in node.log() for node in followers)
+
+
 def test_leader_serves_reads_while_followers_have_full_disks(make_member, small_disks):
     """They answer it, so it leads. What goes through the log waits, however short its `timeout`."""
     leader = make_member()

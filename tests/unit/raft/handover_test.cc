@@ -52,6 +52,22 @@ TEST_F(HandoverTest, MajorityIsFullIfItNeedsAVoterWithoutRoom) {
   EXPECT_TRUE(handover_.is_majority_full(kSelf, members_));
 }
 
+TEST_F(HandoverTest, MajorityHasTheFreeSpaceOfTheVotersThatItNeeds) {
+  const auto free_bytes = [this] { return handover_.majority_free_bytes(kSelf, members_); };
+  pass(10);
+  handover_.heard(kLearner, true, 99);
+  EXPECT_EQ(free_bytes(), UINT64_MAX);
+  handover_.heard(kSecond, false, 10);
+  EXPECT_EQ(free_bytes(), 10U);
+  handover_.heard(kThird, true, 20);
+  EXPECT_EQ(free_bytes(), 20U);
+  pass(10);
+  handover_.heard(kSecond, true, 5);
+  EXPECT_EQ(free_bytes(), 5U);
+  handover_.heard(kThird, true);
+  EXPECT_EQ(free_bytes(), UINT64_MAX);
+}
+
 TEST_F(HandoverTest, AskedMemberIsNotAskedAgainForAWhile) {
   EXPECT_EQ(next(), kSecond);
   pass(3);

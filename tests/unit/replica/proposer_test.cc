@@ -91,6 +91,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   ClusterView view_{node_.clock()};
   Resources resources_{.first_attempt_steps = 1'000'000};
   Nanos limit_in_file_{0};  // of each user
+  std::uint64_t followers_free_bytes_ = UINT64_MAX;
   Status stalled_;
   Told told_;
   std::optional<Proposer> proposer_;
@@ -114,6 +115,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   // So that the proposer measures for each write.
   std::int64_t growth() override { return INT32_MAX; }
   bool is_majority_full() override { return resources_.is_majority_full; }
+  std::uint64_t majority_free_bytes() override { return followers_free_bytes_; }
 
   std::deque<std::unique_ptr<WriteProposal>> log_;
   std::vector<Applier::Job> jobs_;
@@ -154,6 +156,21 @@ TEST_F(ProposerTest, DeleteMustFitIntoTheReserveOfFullFollowers) {
   write("DELETE FROM t WHERE rowid % 4 = 0 AND rowid < 4000");
   finish();
   EXPECT_EQ(told_, (Told{"ok", does_not_fit(/*is_disk_full=*/true).text(), "ok"}));
+}
+
+TEST_F(ProposerTest, DeleteMustFitOnFollowersThatHaveOnlyFreePages) {
+  write("INSERT INTO t SELECT zeroblob(900) FROM generate_series(1, 12000)");
+  finish();
+  resources_.free_bytes = 1'000'000'000;
+  resources_.database_bytes = 40'000'000;
+  resources_.free_page_bytes = 20'000'000;
+  followers_free_bytes_ = 9'000'000;
+  write("DELETE FROM t WHERE rowid % 4 = 0");
+  finish();
+  write("DELETE FROM t WHERE rowid % 4 = 0 AND rowid < 4000");
+  write(kShortInsert);
+  finish();
+  EXPECT_EQ(told_, (Told{"ok", kDoesNotFit, "ok", "ok"}));
 }
 
 TEST_F(ProposerTest, OneLongRunOpensOnlyOneShortOne) {

@@ -256,6 +256,9 @@ void SimDatabase::apply(std::vector<raft::Committed> entries) {
   for (raft::Committed& each : entries) waiting_.push_back(std::move(each));
 }
 
+// As SimProposer::measure() has it, so a leader with more must plan for such followers.
+std::uint64_t SimDatabase::free_bytes() { return is_short_of_space(id_) ? 17'300'000 : UINT64_MAX; }
+
 void SimDatabase::snapshot_wanted() {
   snapshotter_->request([](const snapshot::Snapshotter::Outcome&) {});
 }

@@ -92,6 +92,7 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   Status restore(const raft::Snapshot& snapshot) override;
   void snapshot_wanted() override;
   [[nodiscard]] Status stalled() override { return applier_->stalled(); }
+  [[nodiscard]] std::uint64_t free_bytes() override;
   void status_changed(const raft::Core::Status& status) override { view_.core_changed(status); }
 
  private:

@@ -151,4 +151,8 @@ std::int64_t SimProposer::growth() { return node_.database().growth(); }
 
 bool SimProposer::is_majority_full() { return node_.is_majority_full(); }
 
+std::uint64_t SimProposer::majority_free_bytes() {
+  return node_.runs() ? node_.driver().majority_free_bytes() : UINT64_MAX;
+}
+
 }  // namespace rqlite::simulation

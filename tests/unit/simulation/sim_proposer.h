@@ -47,6 +47,7 @@ class SimProposer final : private replica::Proposer::Log {
   replica::Resources measure() override;
   std::int64_t growth() override;
   bool is_majority_full() override;
+  std::uint64_t majority_free_bytes() override;
 
   SimNode& node_;
   SimWorld& world_;

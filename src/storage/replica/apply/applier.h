@@ -23,22 +23,21 @@ namespace rqlite::replica {
 //
 // The Phase of the machine says what the writer may be used for:
 //
-//             queued batches                 an open entry               run it
-//   LateRound <──────────── Idle ─────────────────────────> OpenEntry ──────────> RanAhead
-//       │                   ^ ^ ^      any entry or snapshot    │     <──────────    │
-//       └─── commit ────────┘ │ └───────────────────────────────┴──────── undo ──────┘
-//                             │ retry, or a snapshot
-//                           HeldUp <── an error, from any phase
+//        ┌──────────── an open entry ────────────┐
+//        │  queued batches       an open entry   v       run it
+//   LateRound <────────── Idle ───────────> OpenEntry ──────────> RanAhead
+//        └─── commit ───> ^   ^                  │    <── undo ──     │
+//                         │   └──────────────────┴────────────────────┘
+//                         │        the next entry, or a snapshot
+//    an error, in any ──> HeldUp ── a retry goes on like new entries
 //
-//   phase       the writer has              who may use it
-//   Idle        no changes pending          entries, a snapshot's installation, jobs, views and
-//   OpenEntry   no changes pending            this node's own snapshots
-//   LateRound   an open transaction         only further entries, one at a time, and the commit.
-//   That
-//                                           comes before a job, a requested snapshot or a stop
-//   RanAhead    commits that nobody sees    only the next entry, an installation and the undo. Any
-//                                           entry but the Keep also stops a run that is under way
-//   HeldUp      a part of a round           only a retry and an installation. Jobs are refused
+//   Idle, OpenEntry  The writer has no changes pending. Entries, installations, jobs, views and
+//                    this node's own snapshots may use it.
+//   LateRound        It has an open transaction. Only further entries may use it, one at a time.
+//                    The commit comes before a job, a requested snapshot or a stop.
+//   RanAhead         It has commits that nobody sees. Only the next entry, an installation and
+//                    the undo may use it. Any entry but the Keep also stops a run under way.
+//   HeldUp           It may have a part of a round. Only a retry and an installation may use it.
 //
 // The Holder says which thread has the machine. Another one never waits for it:
 //
@@ -47,7 +46,12 @@ namespace rqlite::replica {
 //   Inline        during apply_inline(): a thread applies the write that it has proposed, in Idle,
 //                 because waking the apply thread would take longer
 //
-// The Life goes from Running over Draining and Stopping to Ended. A final error ends it at once.
+// The Life only moves forward, and a final error ends it at once:
+//
+//   Running       as above
+//   Draining      no entry will come, so no round waits, and no open entry runs ahead
+//   Stopping      it also ends once its entries are applied, or are held up
+//   Ended         nobody uses the writer. Entries and jobs are refused
 //
 // Batching: entries that arrive while a round is applied form the next one. Bound: the driver
 // limits the entries that are handed over but not yet applied. Full disk: the applier is *stalled*
@@ -120,6 +124,7 @@ class Applier {
   // Why entries cannot be applied, for now or for good; ok if they can.
   [[nodiscard]] Status stalled() EXCLUDES(mutex_);
   [[nodiscard]] bool is_disk_full() const { return space_.is_disk_full(); }
+  [[nodiscard]] std::uint64_t free_bytes() const { return space_.free_bytes(); }
   // How long the last batch took to apply.
   [[nodiscard]] Nanos last_took() const { return Nanos(last_took_ns_); }
   // No more entries will come, so an open entry at the end need not run.

@@ -26,6 +26,7 @@ class ApplyThread final : public raft::StateMachine {
   void snapshot_wanted() override { listener_.on_snapshot_wanted(); }
   [[nodiscard]] Status stalled() override { return applier_.stalled(); }
   [[nodiscard]] bool is_disk_full() override { return applier_.is_disk_full(); }
+  [[nodiscard]] std::uint64_t free_bytes() override { return applier_.free_bytes(); }
   void status_changed(const raft::Core::Status& status) override { listener_.on_status(status); }
 
   // There is something to do that only the machine or the listener knows. From any thread.

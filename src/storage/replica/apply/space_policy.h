@@ -48,6 +48,8 @@ class SpacePolicy {
 
   // Resources::is_disk_full(), as make_space() has last found it. From any thread.
   [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
+  // Likewise, the free space once the WAL is empty, without free pages, which the WAL cannot use.
+  [[nodiscard]] std::uint64_t free_bytes() const { return free_bytes_; }
 
   void note_round(std::size_t entry_bytes, std::uint64_t wal_bytes, Nanos took) {
     load_.note_round(entry_bytes, wal_bytes, writer_.clock().now());
@@ -75,6 +77,7 @@ class SpacePolicy {
   Resources resources_;
   TimePoint measure_at_;
   std::atomic<bool> is_disk_full_{false};
+  std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
   TimePoint warn_at_;                   // of short space
   std::uint64_t unmeasured_bytes_ = 0;  // written to the WAL since `resources_` was measured
   ScatteredLoad load_;

@@ -15,7 +15,12 @@ Status does_not_fit(bool is_disk_full) {
 }
 
 void DiskWatch::poll() {
-  least_free_bytes_ = std::min(least_free_bytes_, measure_().free_bytes);
+  const Resources now = measure_();
+  least_free_bytes_ = std::min(least_free_bytes_, now.free_bytes);
+  const std::uint64_t with_wal =
+      std::min(now.free_bytes, UINT64_MAX / 2) + now.wal_bytes + now.later_wal_bytes;
+  if (!first_with_wal_) first_with_wal_ = with_wal;
+  least_with_wal_ = std::min(least_with_wal_, with_wal);
   poll_at_ = clock_->now() + std::chrono::milliseconds(1);
 }
 
@@ -35,12 +40,15 @@ Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
       run.captured_bytes == 0 ? 0 : run.captured_bytes + kBytesToFreeChanges;
   const std::uint64_t needed =
       terms_.reserved_bytes + std::min(run.file_growth, kBytesToMoveWal) + captured;
-  if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget ||
-      least_free_bytes_ < needed || run.wal_bytes + captured > terms_.bytes_max) {
+  // This node's WAL may have reused a file that the follower does not have.
+  const std::uint64_t taken = run.wal_bytes + (first_with_wal_.value_or(0) - least_with_wal_);
+  const std::uint64_t least = std::min(
+      least_free_bytes_, terms_.follower_free_bytes - std::min(terms_.follower_free_bytes, taken));
+  if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget || least < needed ||
+      taken > terms_.follower_free_bytes)
     return does_not_fit(terms_.is_disk_full);
-  }
   if (run.adds_rows && !terms_.may_add_rows) return Status(Code::kDiskFull, kOnlyReserveLeft);
-  return least_free_bytes_ - needed;
+  return least - needed;
 }
 
 }  // namespace rqlite::replica

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "common/base/clock.h"
@@ -26,8 +27,8 @@ class DiskWatch {
     std::uint64_t reserved_bytes = 0;  // which the request must leave free
     bool is_disk_full = false;
     bool may_add_rows = true;  // more bytes of them than it removes
-    // That it may take, however much is free here. See Resources::full_member_bytes().
-    std::uint64_t bytes_max = UINT64_MAX;
+    // It must also fit into these. See Resources::limit_to_majority().
+    std::uint64_t follower_free_bytes = UINT64_MAX;
   };
 
   // `measure` returns the resources as they are at that moment; `clock` must outlive *this.
@@ -46,6 +47,10 @@ class DiskWatch {
   const Clock* clock_;
   Terms terms_;
   std::uint64_t least_free_bytes_ = UINT64_MAX;
+  // The free space with the WAL's file: at the first poll, and the least since. The difference is
+  // what journals and sorters have taken.
+  std::optional<std::uint64_t> first_with_wal_;
+  std::uint64_t least_with_wal_ = UINT64_MAX;
   TimePoint poll_at_;
 };
 

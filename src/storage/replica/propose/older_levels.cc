@@ -40,7 +40,7 @@ WritePlan plan_below_level_six(WritePlan plan, const Resources& resources,
     const std::uint64_t reserved = (is_fifth ? 2 : 1) * resources.wal_bytes_max() +
                                    (write.bytes < kSpareSegmentBytes ? 0 : write.bytes);
     plan.disk = {reserved, is_full, !is_full || !is_fifth || write.only_deletes,
-                 resources.full_member_bytes()};
+                 resources.follower_free_bytes};
   }
   if (plan.disk || write.timeout > Nanos(0)) plan.step = WritePlan::Step::kPreflight;
   return plan;

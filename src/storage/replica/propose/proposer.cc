@@ -144,7 +144,7 @@ void Proposer::submit(Write write, Machine* machine) {
   using enum WritePlan::Step;
   CHECK(!(write.place && write.origin) && !(write.hold && write.deferrals > 0));
   Resources now = machine == nullptr ? resources() : measure_();
-  now.is_majority_full = log_.is_majority_full();
+  now.limit_to_majority(log_.is_majority_full(), log_.majority_free_bytes());
   WritePlan plan = plan_write(make_header(), now, facts_of(write, now));
   // All other steps depend on the free space, which a checkpoint between two rounds may change.
   if (machine == nullptr && plan.step != kPropose && plan.step != kSplit)

@@ -53,9 +53,11 @@ class Proposer final : public Replacer::Log {
     [[nodiscard]] virtual Status stalled() = 0;
     // Called ten times a second, when the database has grown much, and while a write is measured.
     [[nodiscard]] virtual Resources measure() = 0;
-    // Two figures of measure() that change more often, and cost no system call.
+    // A figure of measure() that changes more often, and costs no system call.
     [[nodiscard]] virtual std::int64_t growth() = 0;
+    // These two as in raft::Driver. They cost no system call either.
     [[nodiscard]] virtual bool is_majority_full() = 0;
+    [[nodiscard]] virtual std::uint64_t majority_free_bytes() = 0;
   };
 
   // The references must outlive *this, and *this the callbacks that `log` gets. `foreign_keys`:

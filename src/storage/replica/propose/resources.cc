@@ -24,6 +24,18 @@ constexpr std::uint64_t kAmpleCopies = 6;
 
 }  // namespace
 
+void Resources::limit_to_majority(bool is_full, std::uint64_t majority_free_bytes) {
+  is_majority_full = is_full;
+  // Release 0.7.0 does not say how much of its reserve is left.
+  if (is_full && majority_free_bytes == UINT64_MAX) majority_free_bytes = reserve_bytes() / 2;
+  if (majority_free_bytes >= usable_bytes() || majority_free_bytes == UINT64_MAX) return;
+  free_bytes = std::min(free_bytes, majority_free_bytes);
+  follower_free_bytes = majority_free_bytes;
+  // That figure has counted the WAL already.
+  wal_bytes = unsaved_bytes = 0;
+  later_wal_bytes = majority_free_bytes - free_bytes;
+}
+
 std::uint64_t Resources::steps_for(Nanos time, std::size_t batch_bytes) const {
   const double in_time =
       std::chrono::duration<double>(time).count() * static_cast<double>(steps_per_second);
@@ -85,7 +97,7 @@ bool Resources::log_can_take(std::size_t batch_bytes, bool may_use_reserve) cons
   if (batch_bytes <= kSmallRequestBytes) return true;
   // Rows take at least half the bytes of their SQL, as a blob does in hexadecimal.
   if (batch_bytes + batch_bytes / 2 > free_bytes) return false;
-  // The leader does not know how much of their reserve the other members have left.
+  // A follower needs the rest of its reserve for the WAL.
   if (is_majority_full) return may_use_reserve && batch_bytes <= reserve_bytes() / 8;
   return may_use_reserve || batch_bytes < bytes_for_rows();
 }

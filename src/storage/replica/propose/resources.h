@@ -41,6 +41,11 @@ struct Resources {
   // commit.
   std::uint64_t first_attempt_steps = 25'000'000;
   bool is_majority_full = false;  // the leader's entries need a member whose disk is full
+  std::uint64_t follower_free_bytes = UINT64_MAX;  // if that member has less than this node
+
+  // Makes these the resources of the follower that the leader needs for its majority, if that has
+  // less free space. Otherwise it could not apply what the leader plans. See raft::Driver.
+  void limit_to_majority(bool is_full, std::uint64_t majority_free_bytes);
 
   // The budget of each request in a batch of `batch_bytes`.
   [[nodiscard]] sqlite::Budget budget_for(std::size_t batch_bytes) const;
@@ -70,11 +75,6 @@ struct Resources {
   [[nodiscard]] bool is_disk_full() const { return bytes_for_rows() == 0; }
   // Whether the leader must refuse new rows, and the batches of queues.
   [[nodiscard]] bool takes_no_rows() const { return is_disk_full() || is_majority_full; }
-  // What a write may take of the disk of a full member that the majority needs; UINT64_MAX if there
-  // is none. The leader does not know how much of its reserve that member has left.
-  [[nodiscard]] std::uint64_t full_member_bytes() const {
-    return is_majority_full ? reserve_bytes() / 2 : UINT64_MAX;
-  }
   // The most of a queue's batch that one entry may have. Members let each request store what it
   // carries, even beyond its budget, so this keeps the batches in flight out of the reserve.
   [[nodiscard]] std::uint64_t batch_bytes_max() const;

@@ -27,7 +27,7 @@ WritePlan screened(const command::Header& header, const Resources& resources, st
   const bool is_full = resources.takes_no_rows();
   WritePlan plan{Step::kScreen,
                  header,
-                 {{resources.wal_bytes_max(), is_full, !is_full, resources.full_member_bytes()}}};
+                 {{resources.wal_bytes_max(), is_full, !is_full, resources.follower_free_bytes}}};
   plan.header.budget = resources.budget_for(bytes);
   if (time_limit > Nanos(0)) plan.header.budget.steps = resources.steps_for(time_limit, bytes);
   return plan;
@@ -96,7 +96,7 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
     plan.header.budget = plan.header.budget.for_measuring();
     // A member may begin it with a WAL of this size.
     plan.disk = {resources.wal_bytes_max(), is_full, !is_full || write.only_deletes,
-                 resources.full_member_bytes()};
+                 resources.follower_free_bytes};
   }
   return plan;
 }
