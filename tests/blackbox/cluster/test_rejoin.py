@@ -119,7 +119,7 @@ def test_node_removed_before_first_data_rejoins_with_new_raft_id(make_member, sm
     first.client.must(TABLE, [INSERT, "kept"], "INSERT INTO t(v) VALUES(zeroblob(100000000))")
     second = make_member(first=first, directory=small_disk)
     second.launch()
-    eventually(lambda: "bytes are free where it needs" in second.log())
+    eventually(lambda: "did not arrive: the snapshot needs" in second.log())
     # Until then it knows nobody who could do that.
     assert second.client.queue([[INSERT, 1]]).status == 503
     assert (second.client.execute([[INSERT, 1]]).status,
