@@ -185,6 +185,9 @@ TEST(WritePlanTest, FirstAttemptIsShort) {
   };
   EXPECT_EQ(steps(kAmpleDisk, {100}), 25'006'400U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .must_be_short = true}), 1'000'000U);
+  Resources impatient = kAmpleDisk;
+  impatient.write_timeout = 125ms;
+  EXPECT_EQ(steps(impatient, {100}), 10'006'400U);
   EXPECT_EQ(steps(kAmpleDisk, {100}, command::kFifthLevel), 0U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = kMega, .timeout = 10ms}), 100'000U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .timeout = 1s, .user_limit = 10ms}), 100'000U);

@@ -47,7 +47,12 @@ std::uint64_t Resources::first_steps(Nanos timeout, std::size_t batch_bytes) con
   constexpr int kSlowness = 16;
   // One step deletes up to 128 bytes. Their JSON may be twice as large, and is written twice.
   constexpr std::uint64_t kCapturedBytesPerStep = 512;
-  std::uint64_t steps = first_attempt_steps + kStepsPerRequestByte * batch_bytes;
+  // Only a long write is undone as a whole when it exceeds the write timeout.
+  const std::uint64_t least =
+      write_timeout > Nanos(0)
+          ? std::min(first_attempt_steps, std::max(steps_for(write_timeout / 2, 0), kShortSteps))
+          : first_attempt_steps;
+  std::uint64_t steps = least + kStepsPerRequestByte * batch_bytes;
   if (captures_changes && is_short_of_space(batch_bytes))
     steps = std::clamp<std::uint64_t>(free_bytes / kCapturedBytesPerStep, 1, steps);
   if (timeout <= Nanos(0)) return steps;
