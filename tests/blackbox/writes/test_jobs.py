@@ -234,7 +234,9 @@ def test_job_frees_a_full_disk_despite_indexes_on_random_keys(start_node, large_
     assert any("no rows can be added" in insert(100) for _ in range(5000))
     jobs(EXPIRE)
     node.signal(signal.SIGHUP)
-    eventually(lambda: count(node) == 65000 or node.client.status("jobs.expire.error"), within=120)
+    # Not by a query, which can hold up the checkpoint that makes space for the next run.
+    eventually(lambda: node.client.status("jobs.expire.rows") >= 5000, within=120)
+    eventually(lambda: count(node) == 65000)
     assert not node.client.status("jobs.expire.error")
     eventually(lambda: "error" not in insert(1))
 
