@@ -5,7 +5,10 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/clock.h"
+#include "common/base/result.h"
 #include "common/base/status.h"
+#include "common/base/unique_function.h"
 #include "storage/command/result.h"
 #include "storage/raft/types.h"
 
@@ -30,6 +33,17 @@ class Waiter {
 struct Original {
   std::uint64_t number = 0;  // 0: none
   std::int64_t accepted_ms = 0;
+};
+
+// A request that a client offers to the queue.
+struct Arrival {
+  Bytes encoded;  // one request of command/request.h. An empty one does nothing, but takes a number
+  std::unique_ptr<Waiter> waiter;  // may be null; is called only if the request is accepted
+  TimePoint deadline;              // for its wait for space
+  // Gets the request's number, or why the queue has refused it: kFull, kTooLarge or kUnavailable.
+  // Called once, perhaps after the waiter. Must not block.
+  UniqueFunction<void(const Result<std::uint64_t>&)> on_decision;
+  Original original = {};  // is updated when the request is settled
 };
 
 // An accepted request.

@@ -81,12 +81,22 @@ Status WriteQueue::has_space(std::size_t bytes, TimePoint now) const {
                                                          : Status(Code::kFull, "queue is full");
 }
 
-void WriteQueue::enqueue(Request request, TimePoint now) {
-  if (request.accepted_ms == 0) request.accepted_ms = unix_milliseconds_of(clock_.wall_now());
+std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, TimePoint now) {
+  Arrival& arrival = entry.arrival;
+  const std::uint64_t number = *numbers_.next();
+  const auto [resends, accepted_ms] = arrival.original;
+  const bool is_awaited = arrival.waiter != nullptr && resends == 0;
+  Request request{
+      .number = number,
+      .encoded = std::move(arrival.encoded),
+      .waiter = std::move(arrival.waiter),
+      .statements = entry.statements,
+      .accepted_ms = accepted_ms != 0 ? accepted_ms : unix_milliseconds_of(clock_.wall_now()),
+      .resends = resends,
+      .is_awaited = is_awaited};
   if (is_idle()) backlog_.note_start(now);
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
-  request.is_awaited |= request.waiter != nullptr;
   counts_.count_accepted(request);
   if (request.resends != 0) dead_letters().note_resent(request.resends);
   if (spool_.append({request.number, request.accepted_ms, request.encoded, request.resends,
@@ -97,9 +107,13 @@ void WriteQueue::enqueue(Request request, TimePoint now) {
   backlog_.note_accepted(bytes, now);
   const bool fits_in_memory = backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
                               batcher_.bytes() < limits_.memory_bytes;
-  if (fits_in_memory || !spool_.is_enabled()) return batcher_.push(std::move(request), now);
-  backlog_.push(bytes);
-  if (request.waiter) set_waiter(request.number, std::move(request.waiter));
+  if (fits_in_memory || !spool_.is_enabled()) {
+    batcher_.push(std::move(request), now);
+  } else {
+    backlog_.push(bytes);
+    if (request.waiter) set_waiter(number, std::move(request.waiter));
+  }
+  return number;
 }
 
 void WriteQueue::set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
@@ -146,66 +160,44 @@ void WriteQueue::on_spooler_progress(std::vector<Request> requests,
   for (const std::function<void()>& each : settled) each();
 }
 
-Result<std::uint64_t> WriteQueue::push(Bytes& encoded, std::unique_ptr<Waiter>& waiter) {
-  if (encoded.empty()) command::append_empty_request(encoded);
-  const std::size_t statements = command::statements_in(encoded);
+std::uint64_t WriteQueue::push(Arrival arrival) {
+  if (arrival.encoded.empty()) command::append_empty_request(arrival.encoded);
+  const std::size_t bytes = arrival.encoded.size();
+  const std::size_t statements = command::statements_in(arrival.encoded);
+  AdmissionQueue::Entry entry{std::move(arrival), statements};
+  Result<std::uint64_t> decision = 0;
   bool send = false;
   bool wake = false;
-  std::uint64_t number = 0;
   {
     MutexLock lock(mutex_);
+    const TimePoint now = clock_.now();
     if (draining_ || stopping_) {
       counts_.refused_stopping++;
-      return shutting_down();
+      decision = shutting_down();
+    } else if (Status space = has_space(bytes, now); space.code() == Code::kTooLarge) {
+      counts_.refused_large++;
+      decision = space;
+    } else if (space.ok() && admissions_.empty() && !numbers_.exhausted()) {
+      const std::optional<Pipeline::Slot> slot = next_slot(now);
+      const std::optional<TimePoint> before = batch_due(slot);
+      decision = enqueue(entry, now);
+      const std::optional<TimePoint> due = batch_due(slot);
+      send = due && *due <= now && !sending_;
+      // Wake the thread only if this request changes when it must act.
+      wake = !send && due != before;
+    } else if (entry.arrival.deadline <= now) {
+      counts_.refused_full++;
+      decision = queue_is_full();
+    } else {
+      admissions_.enter(++tickets_, std::move(entry));
+      changed_.notify_one();
+      return tickets_;
     }
-    const TimePoint now = clock_.now();
-    if (Status status = has_space(encoded.size(), now); !status.ok()) {
-      if (status.code() == Code::kTooLarge) counts_.refused_large++;
-      return status;
-    }
-    // Requests that wait for space came first.
-    const std::optional<std::uint64_t> next = admissions_.empty() ? numbers_.next() : std::nullopt;
-    if (!next) return Status(Code::kFull, "queue is full");
-    number = *next;
-    const std::optional<Pipeline::Slot> slot = next_slot(now);
-    const std::optional<TimePoint> before = batch_due(slot);
-    enqueue({number, std::move(encoded), std::move(waiter), statements}, now);
-    const std::optional<TimePoint> due = batch_due(slot);
-    send = due && *due <= now && !sending_;
-    // Wake the thread only if this request changes when it must act.
-    wake = !send && due != before;
   }
+  entry.arrival.on_decision(decision);
   if (send) send_due();
   if (wake) changed_.notify_one();
-  return number;
-}
-
-std::uint64_t WriteQueue::push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                                         TimePoint deadline, Original original) {
-  if (encoded.empty()) command::append_empty_request(encoded);
-  const std::size_t statements = command::statements_in(encoded);
-  std::uint64_t ticket = 0;
-  Status refused;
-  {
-    MutexLock lock(mutex_);
-    if (draining_ || stopping_) {
-      counts_.refused_stopping++;
-      refused = shutting_down();
-    } else if (Status room = batcher_.has_room(encoded.size()); room.code() == Code::kTooLarge) {
-      counts_.refused_large++;
-      refused = room;
-    } else {
-      ticket = ++tickets_;
-      admissions_.enter(ticket,
-                        {std::move(encoded), std::move(waiter), deadline, statements, original});
-    }
-  }
-  if (ticket == 0) {
-    waiter->refused(refused);
-  } else {
-    changed_.notify_one();
-  }
-  return ticket;
+  return 0;
 }
 
 bool WriteQueue::add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
@@ -358,7 +350,7 @@ std::size_t WriteQueue::bytes_with_extra() const {
 
 bool WriteQueue::admits_somebody(TimePoint now) const {
   return !admissions_.empty() && !numbers_.exhausted() &&
-         has_space(admissions_.first().encoded.size(), now).ok();
+         has_space(admissions_.first().arrival.encoded.size(), now).ok();
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {
@@ -374,7 +366,7 @@ std::optional<TimePoint> WriteQueue::next_event() const {
   if (admissions_.empty() || numbers_.exhausted()) return next;
   if (admits_somebody(clock_.now())) return TimePoint::min();
   // Nothing tells the queue when the pace permits a request, or another write has become long.
-  if (spool_.is_enabled() || backlog_.has_capacity(admissions_.first().encoded.size())) {
+  if (spool_.is_enabled() || backlog_.has_capacity(admissions_.first().arrival.encoded.size())) {
     consider(admitted_at_ + Backlog::kAdmitEvery);
   }
   return next;
@@ -430,29 +422,27 @@ void WriteQueue::extend_numbers() {
 
 // Refuses requests whose deadline has passed, and queues others in order while there is space.
 void WriteQueue::admit_and_expire() {
-  std::vector<AdmissionQueue::Entry> late;
-  bool is_disk_full = false;
+  std::vector<std::pair<AdmissionQueue::Entry, Result<std::uint64_t>>> decided;
   {
     MutexLock lock(mutex_);
     const TimePoint now = admitted_at_ = clock_.now();
-    late = admissions_.take_late(now);
-    counts_.refused_full += late.size();
-    is_disk_full = backlog_.last_failure() == Code::kDiskFull;
+    for (AdmissionQueue::Entry& late : admissions_.take_late(now)) {
+      counts_.refused_full++;
+      decided.emplace_back(std::move(late), queue_is_full());
+    }
     while (admits_somebody(now)) {
       AdmissionQueue::Entry first = admissions_.take_first();
-      const std::uint64_t number = *numbers_.next();
-      enqueue({number, std::move(first.encoded), nullptr, first.statements,
-               first.original.accepted_ms, first.original.number, first.waiter->awaits_outcome()},
-              now);
-      // The waiter may acknowledge the request, so the spool must have it. The lock keeps the
-      // request from being sent meanwhile.
-      if (auto waiter = first.waiter->accepted(number)) set_waiter(number, std::move(waiter));
+      const std::uint64_t number = enqueue(first, now);
+      decided.emplace_back(std::move(first), number);
     }
   }
-  for (const AdmissionQueue::Entry& each : late) {
-    const std::string cause = is_disk_full ? std::string(": ") + replica::kOnlyReserveLeft : "";
-    each.waiter->refused({Code::kFull, "queue is full" + cause});
-  }
+  for (const auto& [entry, decision] : decided) entry.arrival.on_decision(decision);
+}
+
+Status WriteQueue::queue_is_full() const {
+  const bool is_disk_full = backlog_.last_failure() == Code::kDiskFull;
+  return {Code::kFull, is_disk_full ? std::string("queue is full: ") + replica::kOnlyReserveLeft
+                                    : "queue is full"};
 }
 
 Status WriteQueue::shutting_down() { return {Code::kUnavailable, "shutting down"}; }
@@ -467,7 +457,7 @@ void WriteQueue::refuse_new() {
     refused = admissions_.take_all();
     counts_.refused_stopping += refused.size();
   }
-  for (const AdmissionQueue::Entry& each : refused) each.waiter->refused(shutting_down());
+  for (const AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
   send_due();
 }
 
@@ -548,7 +538,7 @@ WriteQueue::Left WriteQueue::tell_rest(bool is_spooled) {
     for (auto& [number, waiter] : std::exchange(waiters_, {}))
       rest.push_back({number, {}, std::move(waiter)});
   }
-  for (const AdmissionQueue::Entry& each : refused) each.waiter->refused(shutting_down());
+  for (const AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
   for (const auto& [number, each] : settling) each.settled();
   // The next start applies persisted requests, if this one has not.
   const Status stored(Code::kUnknown,

@@ -65,15 +65,9 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] std::optional<TimePoint> due() EXCLUDES(mutex_);
   void work() EXCLUDES(mutex_);
 
-  // Queues the request and returns its number. An empty request does nothing, but takes a number.
-  // After kFull, kTooLarge or kUnavailable the caller still owns both arguments.
-  Result<std::uint64_t> push(Bytes& encoded, std::unique_ptr<Waiter>& waiter) EXCLUDES(mutex_);
-
-  // Like push(), but waits for space until `deadline`, in order of arrival. Returns a ticket for
-  // stop_waiting(), or 0 if the waiter was called already. The dead letter `original` is updated
-  // when the request is settled.
-  std::uint64_t push_when_room(Bytes encoded, std::unique_ptr<AdmissionWaiter> waiter,
-                               TimePoint deadline, Original original = {}) EXCLUDES(mutex_);
+  // Queues the request, at once or as soon as there is space. Returns a ticket for stop_waiting(),
+  // or 0 if it has called Arrival::on_decision already.
+  std::uint64_t push(Arrival arrival) EXCLUDES(mutex_);
 
   // Writes the spool's buffer, and returns whether the client may be told that its request is
   // accepted. If not, the spool has failed to take it, and the client has to wait for the outcome.
@@ -177,7 +171,10 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // What new requests get.
   static Status shutting_down();
   void stop_listening() EXCLUDES(mutex_);
-  void enqueue(Request request, TimePoint now) REQUIRES(mutex_);
+  // Accepts the request, and returns its number. Leaves only Arrival::on_decision.
+  std::uint64_t enqueue(AdmissionQueue::Entry& entry, TimePoint now) REQUIRES(mutex_);
+  // What a request gets that has waited in vain.
+  [[nodiscard]] Status queue_is_full() const REQUIRES(mutex_);
   void set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) REQUIRES(mutex_);
   Wanted wanted_from_spool() override EXCLUDES(mutex_);
   void on_spooler_progress(std::vector<Request> requests, const Replay::Progress& replay) override

@@ -116,14 +116,8 @@ class Simulation {
   }
 
   void arrive() {
-    Ledger::Opened opened = ledger_.open(random_);
-    const Result<std::uint64_t> number = queue_->push(opened.encoded, opened.waiter);
-    if (number.ok()) return ledger_.accepted(opened.id, *number);
-    ASSERT_EQ(number.error().code(), Code::kFull);
-    if (random_.chance(0.5)) return ledger_.refused(opened.id);
-    queue_->push_when_room(std::move(opened.encoded),
-                           ledger_.room_waiter(opened.id, std::move(opened.waiter)),
-                           clock_.now() + std::chrono::milliseconds(random_.below(2000)));
+    const std::chrono::milliseconds patience(random_.chance(0.5) ? 0 : random_.below(2000));
+    queue_->push(ledger_.open(random_, clock_.now() + patience).arrival);
   }
 
   // Everything that is due, which must not take for ever: a batch that is refused quickly must not
@@ -198,16 +192,8 @@ class ExactlyOnceTest : public ::testing::Test {
 
   // Returns the request's id if it waits for space until `deadline`.
   std::optional<std::size_t> arrive(Random& random, TimePoint deadline) {
-    Ledger::Opened opened = ledger_->open(random);
-    const Result<std::uint64_t> number = queue_->push(opened.encoded, opened.waiter);
-    if (number.ok()) {
-      ledger_->accepted(opened.id, *number);
-      return std::nullopt;
-    }
-    EXPECT_EQ(number.error().code(), Code::kFull);
-    queue_->push_when_room(std::move(opened.encoded),
-                           ledger_->room_waiter(opened.id, std::move(opened.waiter)), deadline);
-    return opened.id;
+    Ledger::Opened opened = ledger_->open(random, deadline);
+    return queue_->push(std::move(opened.arrival)) != 0 ? std::optional(opened.id) : std::nullopt;
   }
 
   Report check_report() {

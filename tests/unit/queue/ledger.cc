@@ -25,52 +25,32 @@ class LedgerWaiter final : public Waiter {
   const std::size_t id_;
 };
 
-class LedgerRoomWaiter final : public AdmissionWaiter {
- public:
-  LedgerRoomWaiter(Ledger& ledger, std::size_t id, std::unique_ptr<Waiter> waiter)
-      : ledger_(ledger), id_(id), waiter_(std::move(waiter)) {}
-  std::unique_ptr<Waiter> accepted(std::uint64_t number) override {
-    ledger_.accepted(id_, number);
-    return std::move(waiter_);
-  }
-  void refused(const Status&) override { ledger_.refused(id_); }
-
- private:
-  Ledger& ledger_;
-  const std::size_t id_;
-  std::unique_ptr<Waiter> waiter_;
-};
-
 }  // namespace
 
-Ledger::Opened Ledger::open(Random& random) {
+Ledger::Opened Ledger::open(Random& random, TimePoint deadline) {
   MutexLock lock(mutex_);
-  Opened opened{requests_.size(), {}, nullptr};
+  const std::size_t id = requests_.size();
+  Arrival arrival{{}, nullptr, deadline, [this, id](const Result<std::uint64_t>& number) {
+                    decided(id, number);
+                  }};
   Request& request = requests_.emplace_back();
   request.waits = random.chance(0.5);
   request.checkpoint = random.chance(0.1);
-  if (!request.checkpoint) opened.encoded = encode_request(std::to_string(opened.id));
-  if (request.waits) opened.waiter = std::make_unique<LedgerWaiter>(*this, opened.id);
-  return opened;
+  if (!request.checkpoint) arrival.encoded = encode_request(std::to_string(id));
+  if (request.waits) arrival.waiter = std::make_unique<LedgerWaiter>(*this, id);
+  return {id, std::move(arrival)};
 }
 
-std::unique_ptr<AdmissionWaiter> Ledger::room_waiter(std::size_t id,
-                                                     std::unique_ptr<Waiter> waiter) {
-  return std::make_unique<LedgerRoomWaiter>(*this, id, std::move(waiter));
-}
-
-void Ledger::accepted(std::size_t id, std::uint64_t number) {
+void Ledger::decided(std::size_t id, const Result<std::uint64_t>& number) {
   {
     MutexLock lock(mutex_);
-    requests_[id].numbers.push_back(number);
-  }
-  changed_.notify_all();
-}
-
-void Ledger::refused(std::size_t id) {
-  {
-    MutexLock lock(mutex_);
-    requests_[id].refusals++;
+    if (number.ok()) {
+      requests_[id].numbers.push_back(*number);
+    } else {
+      EXPECT_TRUE(number.error().code() == Code::kFull ||
+                  number.error().code() == Code::kUnavailable);
+      requests_[id].refusals++;
+    }
   }
   changed_.notify_all();
 }

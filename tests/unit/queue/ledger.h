@@ -18,18 +18,13 @@ namespace rqlite::queue {
 // of their statements. Thread-safe.
 class Ledger {
  public:
-  // The waiter may be null.
   struct Opened {
     std::size_t id;
-    Bytes encoded;
-    std::unique_ptr<Waiter> waiter;
+    Arrival arrival;  // its waiter may be null
   };
-  Opened open(Random& random) EXCLUDES(mutex_);
-  // For a request that has no number yet.
-  std::unique_ptr<AdmissionWaiter> room_waiter(std::size_t id, std::unique_ptr<Waiter> waiter);
+  Opened open(Random& random, TimePoint deadline) EXCLUDES(mutex_);
 
-  void accepted(std::size_t id, std::uint64_t number) EXCLUDES(mutex_);
-  void refused(std::size_t id) EXCLUDES(mutex_);
+  void decided(std::size_t id, const Result<std::uint64_t>& number) EXCLUDES(mutex_);
   void verdict(std::size_t id, std::uint64_t number, std::string error) EXCLUDES(mutex_);
 
   // Blocks until the request has a number or was refused.

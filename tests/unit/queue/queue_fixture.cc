@@ -31,12 +31,20 @@ void ToldWaiter::failed(std::uint64_t, const Status& why) {
   told_.add(name_ + " failed: " + why.text());
 }
 
-std::unique_ptr<Waiter> ToldRoomWaiter::accepted(std::uint64_t) {
-  if (tells_all_) told_.add(name_ + " accepted");
-  return std::make_unique<ToldWaiter>(told_, name_);
+Result<std::uint64_t> push_now(WriteQueue& queue, Bytes encoded, std::unique_ptr<Waiter> waiter) {
+  Result<std::uint64_t> number = Status(Code::kFailed, "the queue has not decided");
+  queue.push({std::move(encoded), std::move(waiter), TimePoint::min(),
+              [&number](const Result<std::uint64_t>& decision) { number = decision; }});
+  return number;
 }
 
-void ToldRoomWaiter::refused(const Status& why) { told_.add(name_ + " refused: " + why.text()); }
+Arrival told_arrival(Told& told, const std::string& name, TimePoint deadline, bool tells_all) {
+  return {encode_request(name), std::make_unique<ToldWaiter>(told, name), deadline,
+          [&told, name, tells_all](const Result<std::uint64_t>& number) {
+            if (!number.ok()) told.add(name + " refused: " + number.error().text());
+            if (number.ok() && tells_all) told.add(name + " accepted");
+          }};
+}
 
 Bytes encode_request(const std::string& name, const std::string& user) {
   Bytes encoded;
@@ -148,7 +156,7 @@ void WriteQueueTest::restart(WriteQueue::Limits limits, std::uint64_t numbers_bl
 }
 
 Code WriteQueueTest::push_encoded(Bytes encoded, std::unique_ptr<Waiter> waiter) {
-  return queue_->push(encoded, waiter).status().code();
+  return push_now(*queue_, std::move(encoded), std::move(waiter)).status().code();
 }
 
 WriteQueue::Left WriteQueueTest::left_behind(std::uint64_t in_doubt, std::uint64_t not_stored,

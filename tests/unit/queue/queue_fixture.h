@@ -41,19 +41,13 @@ class ToldWaiter final : public Waiter {
   const std::string name_;
 };
 
-// Records the request's outcome, if it is accepted; with `tells_all`, also that it was accepted.
-class ToldRoomWaiter final : public AdmissionWaiter {
- public:
-  ToldRoomWaiter(Told& told, std::string name, bool tells_all = false)
-      : told_(told), name_(std::move(name)), tells_all_(tells_all) {}
-  std::unique_ptr<Waiter> accepted(std::uint64_t number) override;
-  void refused(const Status& why) override;
+// Pushes a request that does not wait for space, and returns its number.
+Result<std::uint64_t> push_now(WriteQueue& queue, Bytes encoded,
+                               std::unique_ptr<Waiter> waiter = nullptr);
 
- private:
-  Told& told_;
-  const std::string name_;
-  const bool tells_all_;
-};
+// A request whose refusal or outcome `told` records; with `tells_all`, also that it was accepted.
+Arrival told_arrival(Told& told, const std::string& name, TimePoint deadline,
+                     bool tells_all = false);
 
 // A request with one statement, its name.
 Bytes encode_request(const std::string& name, const std::string& user = "");
@@ -135,9 +129,7 @@ class WriteQueueTest : public ::testing::Test {
     return push_encoded({}, std::make_unique<ToldWaiter>(told_, name));
   }
   std::uint64_t push_when_room(const std::string& name, std::chrono::nanoseconds patience) {
-    return queue_->push_when_room(encode_request(name),
-                                  std::make_unique<ToldRoomWaiter>(told_, name),
-                                  clock_.now() + patience);
+    return queue_->push(told_arrival(told_, name, clock_.now() + patience));
   }
   // The expected result of drain(): `persisted` requests, followed by those in doubt and those that
   // are not stored.

@@ -15,11 +15,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct NoClient final : AdmissionWaiter {
-  std::unique_ptr<Waiter> accepted(std::uint64_t) override { return nullptr; }
-  void refused(const Status&) override {}
-};
-
 class CrashHistory : public SpooledQueue {
  public:
   explicit CrashHistory(std::uint64_t seed) : SpooledQueue(seed) {
@@ -130,8 +125,11 @@ class CrashHistory : public SpooledQueue {
     (void)queue->dead_letters().read({}, [this](const std::vector<DeadLetter>& some) {
       const DeadLetter& letter = some.front();
       resent_.insert(id_of(names_in(letter.encoded).front()));
-      queue->push_when_room(letter.encoded, std::make_unique<NoClient>(), clock.now() + 1s,
-                            {letter.number, letter.accepted_ms});
+      queue->push({letter.encoded,
+                   nullptr,
+                   clock.now() + 1s,
+                   [](const Result<std::uint64_t>&) {},
+                   {letter.number, letter.accepted_ms}});
       return false;
     });
   }

@@ -138,8 +138,7 @@ void SpooledQueue::settle() {
 
 bool SpooledQueue::push(const std::string& name, std::unique_ptr<Waiter> waiter) {
   work();
-  Bytes encoded = encode_request(name);
-  const Result<std::uint64_t> number = queue->push(encoded, waiter);
+  const Result<std::uint64_t> number = push_now(*queue, encode_request(name), std::move(waiter));
   if (number.ok()) last_number = *number;
   return number.ok() && queue->may_acknowledge(*number);
 }

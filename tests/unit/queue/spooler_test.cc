@@ -435,8 +435,9 @@ TEST_F(SpoolerTest, ResentLetterIsRemovedWhenItsCopyIsSettled) {
     push("bad");
     settle();
     cluster.has_fault = false;
-    queue->push_when_room(encode_request("bad"), std::make_unique<ToldRoomWaiter>(told, "bad"),
-                          TimePoint::max(), {last_number, 1});
+    Arrival letter = told_arrival(told, "bad", TimePoint::max());
+    letter.original = {last_number, 1};
+    queue->push(std::move(letter));
     work();
     if (restarts) restart();
     EXPECT_THAT(letters(), ElementsAre("bad"));

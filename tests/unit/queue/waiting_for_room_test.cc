@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <memory>
 #include <string>
+#include <utility>
 
 #include "queue/queue_fixture.h"
 
@@ -15,14 +15,11 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-TEST_F(FullWriteQueueTest, RefusedRequestStaysWithCaller) {
-  Bytes encoded = encode_request("a");
-  const Bytes before = encoded;
-  std::unique_ptr<Waiter> waiter = std::make_unique<ToldWaiter>(told_, "a");
-  EXPECT_EQ(queue_->push(encoded, waiter).status(), Status(Code::kFull, "queue is full"));
-  EXPECT_EQ(encoded, before);
-  EXPECT_NE(waiter, nullptr);
+TEST_F(FullWriteQueueTest, WaiterOfARefusedRequestIsNotCalled) {
+  EXPECT_EQ(push_and_wait("a"), Code::kFull);
   flight_->apply();
+  target_.take().apply();
+  EXPECT_THAT(told_.lines(), IsEmpty());
 }
 
 TEST_F(FullWriteQueueTest, RequestsWaitForRoomInOrder) {
@@ -82,7 +79,9 @@ TEST_F(WriteQueueTest, CheckpointWaitsForSpace) {
   EXPECT_EQ(push(std::string(100 - overhead, 'b')), Code::kOk);
   EXPECT_EQ(queue_->report().bytes, 100u);
   EXPECT_EQ(push_checkpoint("mark"), Code::kFull);
-  queue_->push_when_room({}, std::make_unique<ToldRoomWaiter>(told_, "mark"), clock_.now() + 30s);
+  Arrival checkpoint = told_arrival(told_, "mark", clock_.now() + 30s);
+  checkpoint.encoded.clear();
+  queue_->push(std::move(checkpoint));
   first.apply();
   target_.take().apply();
   Sent mark = target_.take();
@@ -121,9 +120,7 @@ TEST_F(WriteQueueTest, CancelledRequestLetsLaterOnesIn) {
   Sent first = target_.take();
   push(std::string(50, 'b'));
   const std::uint64_t large = push_when_room(std::string(60, 'c'), 40s);
-  queue_->push_when_room(encode_request("d"),
-                         std::make_unique<ToldRoomWaiter>(told_, "d", /*tells_all=*/true),
-                         clock_.now() + 30s);
+  queue_->push(told_arrival(told_, "d", clock_.now() + 30s, /*tells_all=*/true));
   EXPECT_EQ(push("e"), Code::kFull);  // it would fit, but the others came first
   expect_quiet_for(30s);
   queue_->stop_waiting(large);

@@ -25,9 +25,8 @@ TEST_F(WriteQueueTest, DrainSendsWaitingRequestsAndRefusesNewOnes) {
   const WriteQueue::Left left = queue_->drain(10s);
   answering.join();
   EXPECT_EQ(left, left_behind(0, 0, /*persisted=*/1));
-  Bytes encoded = encode_request("b");
-  std::unique_ptr<Waiter> no_waiter;
-  EXPECT_EQ(queue_->push(encoded, no_waiter).status(), Status(Code::kUnavailable, "shutting down"));
+  EXPECT_EQ(push_now(*queue_, encode_request("b")).status(),
+            Status(Code::kUnavailable, "shutting down"));
   push_when_room("c", 30s);
   EXPECT_THAT(told_.lines(), ElementsAre("c refused: shutting down"));
 }

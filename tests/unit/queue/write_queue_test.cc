@@ -60,9 +60,7 @@ TEST_F(WriteQueueTest, RequestsDuringFlightFormNextBatch) {
 
 TEST_F(WriteQueueTest, NumbersGrowByOne) {
   for (std::uint64_t i = 0; i < 3; i++) {
-    Bytes encoded = encode_request("a");
-    std::unique_ptr<Waiter> no_waiter;
-    EXPECT_EQ(*queue_->push(encoded, no_waiter), first_ + i);
+    EXPECT_EQ(*push_now(*queue_, encode_request("a")), first_ + i);
   }
   target_.take().apply();
 }
@@ -295,8 +293,6 @@ TEST_F(WriteQueueTest, CountsBatchesThatWereSentAgain) {
 }
 
 TEST_F(FullWriteQueueTest, CountsRefusedRequests) {
-  EXPECT_EQ(push("a"), Code::kFull);  // may still wait for space
-  EXPECT_EQ(queue_->report().refused_full, 0u);
   push_when_room("a", 0s);
   told_.await(1);
   EXPECT_EQ(queue_->report().refused_full, 1u);

@@ -103,23 +103,6 @@ class SimClients::QueueWaiter final : public queue::Waiter {
   const Shared write_;
 };
 
-class SimClients::RoomWaiter final : public queue::AdmissionWaiter {
- public:
-  RoomWaiter(SimClients& clients, Shared write, std::unique_ptr<queue::Waiter> waiter)
-      : clients_(clients), write_(std::move(write)), waiter_(std::move(waiter)) {}
-  std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
-    clients_.accept(*write_, number);
-    if (!waiter_) clients_.acknowledge(*write_);
-    return std::move(waiter_);
-  }
-  void refused(const Status& why) override { clients_.end(*write_, why); }
-
- private:
-  SimClients& clients_;
-  const Shared write_;
-  std::unique_ptr<queue::Waiter> waiter_;
-};
-
 SimClients::SimClients(SimWorld& world, const std::vector<std::unique_ptr<SimNode>>& members)
     : world_(world), members_(members) {}
 
@@ -207,16 +190,14 @@ void SimClients::push(SimNode& home, const Shared& write, Bytes request, bool wa
   world_.figures.queued++;
   std::unique_ptr<queue::Waiter> waiter;
   if (waits) waiter = std::make_unique<QueueWaiter>(*this, write);
-  const Result<std::uint64_t> number = home.api().queue().push(request, waiter);
-  if (number.ok()) {
-    accept(*write, *number);
-    if (!waits) acknowledge(*write);
-    return;
-  }
-  if (!floods(write->client) && world_.random.chance(0.3)) return end(*write, number.error());
-  home.api().queue().push_when_room(
-      std::move(request), std::make_unique<RoomWaiter>(*this, write, std::move(waiter)),
-      world_.clock.now() + std::chrono::milliseconds(world_.random.below(2000)));
+  const bool is_hasty = !floods(write->client) && world_.random.chance(0.3);
+  const std::chrono::milliseconds patience(is_hasty ? 0 : world_.random.below(2000));
+  home.api().queue().push({std::move(request), std::move(waiter), world_.clock.now() + patience,
+                           [this, write, waits](const Result<std::uint64_t>& number) {
+                             if (!number.ok()) return end(*write, number.error());
+                             accept(*write, *number);
+                             if (!waits) acknowledge(*write);
+                           }});
 }
 
 void SimClients::end(Write& write, const Status& status) {

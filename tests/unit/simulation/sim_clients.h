@@ -69,7 +69,6 @@ class SimClients {
   };
   using Shared = std::shared_ptr<Write>;
   class QueueWaiter;
-  class RoomWaiter;
 
   [[nodiscard]] bool floods(std::uint64_t client) const;
   void begin(std::uint64_t client);

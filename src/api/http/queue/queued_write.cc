@@ -28,7 +28,7 @@ struct QueuedOutcome {
 
 // A queued write, from its arrival to its response.
 //
-// Threads: the connection's, except for the methods that the queue calls through the two waiters.
+// Threads: the connection's, except for the methods that the queue calls.
 class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
  public:
   QueuedWrite(LocalNode& node, const RequestOptions& options, const net::Parameters& parameters,
@@ -47,7 +47,6 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
   void push_with_leader(Bytes encoded);
 
  private:
-  class Admission;
   class OutcomeWaiter;
 
   [[nodiscard]] bool awaits_outcome() const { return client_.waits || are_letters_full_; }
@@ -76,7 +75,6 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
   std::atomic<bool> is_decided_{false};
 
   std::uint64_t number_ = 0;  // 0: not accepted yet
-  std::uint64_t ticket_ = 0;  // of the wait for capacity
   bool is_late_ = false;      // the timeout has passed
 };
 
@@ -119,44 +117,25 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
   bool has_dead_letter_ = false;
 };
 
-// Waits for capacity in the queue.
-class QueuedWrite::Admission final : public queue::AdmissionWaiter {
- public:
-  explicit Admission(std::shared_ptr<QueuedWrite> write) : write_(std::move(write)) {}
-
-  std::unique_ptr<queue::Waiter> accepted(std::uint64_t number) override {
-    write_->reply_->post([write = write_, number] { write->on_accepted(number); });
-    return awaits_outcome() ? std::make_unique<OutcomeWaiter>(write_) : nullptr;
-  }
-  [[nodiscard]] bool awaits_outcome() const override { return write_->awaits_outcome(); }
-  void refused(const Status& why) override { write_->refuse(why); }
-
- private:
-  const std::shared_ptr<QueuedWrite> write_;
-};
-
 void QueuedWrite::push(Bytes encoded) {
   std::unique_ptr<queue::Waiter> waiter;
   if (awaits_outcome()) {
     waiter = std::make_unique<OutcomeWaiter>(shared_from_this());
     start_timer();  // before the queue can answer
   }
-  const Result<std::uint64_t> number = queue_.push(encoded, waiter);
-  if (number.ok()) {
-    if (awaits_outcome()) return on_accepted(*number);
+  auto on_decision = [self = shared_from_this()](const Result<std::uint64_t>& number) {
+    if (!number.ok()) return self->refuse(number.error());
     // At the end of the event loop's turn, so that all its requests share one write to the spool.
-    return reply_->post(
-        [self = shared_from_this(), accepted = *number] { self->on_accepted(accepted); });
-  }
-  if (number.error().code() != Code::kFull) return refuse(number.error());
+    self->reply_->post([self, accepted = *number] { self->on_accepted(accepted); });
+  };
+  const std::uint64_t ticket =
+      queue_.push({std::move(encoded), std::move(waiter), later(node_.clock().now(), timeout_),
+                   std::move(on_decision)});
+  if (ticket == 0) return;
   // A client that disconnects stops waiting for capacity. An accepted request is executed anyway.
-  reply_->on_gone([weak = weak_from_this()] {
-    const auto self = weak.lock();
-    if (self && self->ticket_ != 0) self->queue_.stop_waiting(self->ticket_);
+  reply_->on_gone([weak = weak_from_this(), ticket] {
+    if (const auto self = weak.lock()) self->queue_.stop_waiting(ticket);
   });
-  ticket_ =
-      queue_.push_when_room(std::move(encoded), std::make_unique<Admission>(shared_from_this()),
-                            later(node_.clock().now(), timeout_));
 }
 
 void QueuedWrite::push_with_leader(Bytes encoded) {

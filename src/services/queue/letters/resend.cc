@@ -43,14 +43,10 @@ class ResendTally {
   Resent resent_ GUARDED_BY(mutex_);
 };
 
-class LetterWaiter final : public AdmissionWaiter, public Waiter {
+class LetterWaiter final : public Waiter {
  public:
   explicit LetterWaiter(std::shared_ptr<ResendTally> tally) : tally_(std::move(tally)) {}
 
-  std::unique_ptr<Waiter> accepted(std::uint64_t) override {
-    return std::make_unique<LetterWaiter>(tally_);
-  }
-  void refused(const Status& why) override { tally_->note(why); }
   void applied(std::uint64_t, raft::Index, command::RequestResult result) override {
     tally_->note(!result.failed_everywhere());
   }
@@ -81,6 +77,9 @@ Resent resend(WriteQueue& queue, const ResendOptions& options, const Clock& cloc
   const auto tally = std::make_shared<ResendTally>();
   Resent resent;
   std::uint64_t skipped = 0;
+  const auto note_refusal = [tally](const Result<std::uint64_t>& number) {
+    if (!number.ok()) tally->note(number.error());
+  };
   const auto resend_group = [&](std::vector<DeadLetter> letters) {
     std::erase_if(letters,
                   [&](const DeadLetter& each) { return !options.filter.selects_part_of(each); });
@@ -90,8 +89,11 @@ Resent resend(WriteQueue& queue, const ResendOptions& options, const Clock& cloc
     });
     const TimePoint deadline = later(clock.now(), options.timeout);
     for (DeadLetter& each : letters) {
-      queue.push_when_room(std::move(each.encoded), std::make_unique<LetterWaiter>(tally), deadline,
-                           {each.number, each.accepted_ms});
+      queue.push({std::move(each.encoded),
+                  std::make_unique<LetterWaiter>(tally),
+                  deadline,
+                  note_refusal,
+                  {each.number, each.accepted_ms}});
     }
     resent = tally->await(letters.size(), deadline, clock);
     if (resent.status.ok()) resent.status = queue.dead_letters().write();

@@ -5,7 +5,7 @@
 namespace rqlite::queue {
 
 void AdmissionQueue::enter(std::uint64_t ticket, Entry guest) {
-  deadlines_.emplace(guest.deadline, ticket);
+  deadlines_.emplace(guest.arrival.deadline, ticket);
   guests_.emplace(ticket, std::move(guest));
 }
 
@@ -18,7 +18,7 @@ AdmissionQueue::Entry AdmissionQueue::take_first() { return *take(guests_.begin(
 std::optional<AdmissionQueue::Entry> AdmissionQueue::take(std::uint64_t ticket) {
   auto found = guests_.extract(ticket);
   if (found.empty()) return std::nullopt;
-  deadlines_.erase({found.mapped().deadline, ticket});
+  deadlines_.erase({found.mapped().arrival.deadline, ticket});
   return std::move(found.mapped());
 }
 

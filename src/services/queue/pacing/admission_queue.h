@@ -3,41 +3,23 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "common/base/bytes.h"
 #include "common/base/clock.h"
-#include "common/base/status.h"
-#include "services/queue/pacing/batcher.h"
+#include "services/queue/request.h"
 
 namespace rqlite::queue {
-
-// Waits for space in a full queue. The queue's thread calls either method, once. Must not block.
-class AdmissionWaiter {
- public:
-  virtual ~AdmissionWaiter() = default;
-  // The request was queued. The returned waiter, if not null, gets its outcome.
-  virtual std::unique_ptr<Waiter> accepted(std::uint64_t number) = 0;
-  // Whether a client waits for that outcome.
-  [[nodiscard]] virtual bool awaits_outcome() const { return false; }
-  // The request was not queued.
-  virtual void refused(const Status& why) = 0;
-};
 
 // Requests that wait for space in a full queue, each until its client's deadline, first come, first
 // served. Not thread-safe.
 class AdmissionQueue {
  public:
   struct Entry {
-    Bytes encoded;
-    std::unique_ptr<AdmissionWaiter> waiter;
-    TimePoint deadline;
+    Arrival arrival;
     std::size_t statements = 0;
-    Original original = {};
   };
 
   // Tickets must increase.

@@ -43,7 +43,7 @@ void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint n
   for (const Request& each : requests) {
     added.bytes += each.encoded.size();
     added.statements += each.statements;
-    added.is_awaited |= each.is_awaited;
+    added.is_awaited |= each.waiter != nullptr;
   }
   added.requests = std::move(requests);
   added.arrived = arrived;
