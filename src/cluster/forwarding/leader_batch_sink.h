@@ -41,8 +41,7 @@ class LeaderBatchSink final : public replica::BatchSink {
   raft::RaftId raft_id() override { return log_.raft_id(); }
   std::uint32_t cluster_level() override { return log_.cluster_level(); }
   // This node applies the same entries as the leader.
-  std::size_t in_flight_bytes_max() override { return log_.in_flight_bytes_max(); }
-  bool is_busy_with_other_writes() override { return log_.is_busy_with_other_writes(); }
+  replica::WriterLoad writer_load(TimePoint now) override { return log_.writer_load(now); }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override

@@ -41,8 +41,7 @@ class OwnStore final : public membership::MembershipLog,
 
   raft::RaftId raft_id() override { return store_.member().raft_id(); }
   std::uint32_t cluster_level() override { return store_.member().level(); }
-  std::size_t in_flight_bytes_max() override { return store_.in_flight_bytes_max(); }
-  bool is_busy_with_other_writes() override { return store_.is_busy_with_other_writes(); }
+  replica::WriterLoad writer_load(TimePoint now) override { return store_.writer_load(now); }
   std::string pass() override { return pass_.text(); }
   std::optional<replica::Leader> leader() override { return store_.member().leader(); }
   std::optional<replica::Leader> heir() override { return store_.member().heir(); }

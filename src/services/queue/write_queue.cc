@@ -21,8 +21,9 @@ constexpr std::chrono::nanoseconds kExtendAgain = 1s;
 // therefore stored.
 constexpr std::chrono::nanoseconds kConfirmationTimeout = 1s;
 
-// A backlog keeps the pipeline full, and a batch in flight is in memory three times.
-constexpr std::size_t kBacklogBatchBytes = 128 << 10;
+std::optional<TimePoint> due_of(const std::optional<pacing::Slot>& batch) {
+  return batch ? std::optional(batch->from) : std::nullopt;
+}
 
 // The age of a spooled request. The clock may have gone back since.
 Nanos age_of(std::int64_t accepted_ms, const Clock& clock) {
@@ -42,9 +43,7 @@ WriteQueue::WriteQueue(Limits limits, SequenceNumbers numbers, replica::BatchSin
       spooler_(std::move(spooler)),
       spool_(spooler_ ? spooler_->spool() : Spool::disabled()),
       numbers_(std::move(numbers)),
-      batcher_(limits.waiting),
-      pipeline_(limits.under_way),
-      backlog_(batcher_, pipeline_, cost_, limits.waiting) {
+      batcher_(limits.waiting) {
   if (spooler_) spooler_->attach(*this, target);
   target_.listen(this);
 }
@@ -68,20 +67,41 @@ WriteQueue::~WriteQueue() {
   (void)tell_rest(false);
 }
 
-Status WriteQueue::has_space(std::size_t bytes, TimePoint now) const {
-  Status in_memory = batcher_.has_room(bytes);
-  if (in_memory.code() == Code::kTooLarge) return in_memory;
-  // A spool that cannot write would keep the backlog in memory.
-  const bool may_wait =
-      backlog_.admits(bytes, now) || (spool_.is_enabled() && !spool_.has_unwritten() &&
-                                      backlog_.may_grow(target_.is_busy_with_other_writes(), now));
-  // A request that is neither spooled nor delivered times out, and each retry would add a copy.
-  const bool may_bypass = backlog_.last_failure() == Code::kOk;
-  return may_wait && spool_.has_space(bytes, may_bypass) ? Status()
-                                                         : Status(Code::kFull, "queue is full");
+pacing::QueueState WriteQueue::state(TimePoint now) const {
+  return {.waiting_limits = limits_.waiting,
+          .in_flight_limits = limits_.under_way,
+          .account = account_,
+          .is_idle = is_idle(),
+          .backlog = backlog_,
+          .in_batcher = {batcher_.requests(), batcher_.bytes()},
+          .in_flight = pipeline_.in_flight(),
+          .may_spool = spool_.is_enabled() && !spool_.has_unwritten(),
+          .seconds_per_byte = cost_.seconds_per_byte(now),
+          // The first batch of this start ends all earlier streams.
+          .may_send = replay_.is_done && !waits_for_dead_letters(),
+          .is_urgent = !admissions_.empty() || is_flushing(),
+          .oldest = batcher_.requests() > 0 ? batcher_.oldest() : now,
+          .batcher_due = batcher_.due()};
 }
 
-std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, TimePoint now) {
+replica::WriterLoad WriteQueue::writer_load(TimePoint now) const {
+  if (drained_ || stopping_) return {};  // the target may be closed
+  replica::WriterLoad load = target_.writer_load(now);
+  // At earlier levels, the leader cannot tell so many batches apart during a preflight.
+  if (load.in_flight_bytes_max > 0 && !command::has_tentative_entries(target_.cluster_level()))
+    load.in_flight_bytes_max = 0;
+  return load;
+}
+
+pacing::Candidate WriteQueue::candidate(std::size_t bytes) const {
+  // A request that is neither spooled nor delivered times out, and each retry would add a copy.
+  const bool may_bypass = account_.last_failure == Code::kOk;
+  return {bytes, spool_.has_space(bytes, may_bypass)};
+}
+
+std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, const pacing::QueueState& queue,
+                                  const pacing::Admission& admission, TimePoint now) {
+  account_ = pacing::after_admission(queue, admission, now);
   Arrival& arrival = entry.arrival;
   const std::uint64_t number = *numbers_.next();
   const auto [resends, accepted_ms] = arrival.original;
@@ -94,7 +114,6 @@ std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, TimePoint now) {
       .accepted_ms = accepted_ms != 0 ? accepted_ms : unix_milliseconds_of(clock_.wall_now()),
       .resends = resends,
       .is_awaited = is_awaited};
-  if (is_idle()) backlog_.note_start(now);
   is_idle_.store(false, std::memory_order_release);
   accepted_ = request.number;
   counts_.count_accepted(request);
@@ -104,13 +123,12 @@ std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, TimePoint now) {
                     now))
     spooler_->wake();
   const std::size_t bytes = request.encoded.size();
-  backlog_.note_accepted(bytes, now);
-  const bool fits_in_memory = backlog_.requests() == 0 && backlog_.has_capacity(bytes) &&
+  const bool fits_in_memory = backlog_.requests == 0 && pacing::has_capacity(queue, bytes) &&
                               batcher_.bytes() < limits_.memory_bytes;
   if (fits_in_memory || !spool_.is_enabled()) {
     batcher_.push(std::move(request), now);
   } else {
-    backlog_.push(bytes);
+    backlog_ = {backlog_.requests + 1, backlog_.bytes + bytes};
     if (request.waiter) set_waiter(number, std::move(request.waiter));
   }
   return number;
@@ -131,9 +149,10 @@ void WriteQueue::await(std::uint64_t number) {
 WriteQueue::Wanted WriteQueue::wanted_from_spool() {
   MutexLock lock(mutex_);
   if (batcher_.requests() > 0) return {};
-  return {.first = accepted_ + 1 - backlog_.requests(),
-          .requests = std::min<std::uint64_t>(backlog_.requests(), limits_.waiting.capacity),
-          .bytes = std::min({limits_.memory_bytes, limits_.waiting.bytes_max, kBacklogBatchBytes})};
+  return {.first = accepted_ + 1 - backlog_.requests,
+          .requests = std::min<std::uint64_t>(backlog_.requests, limits_.waiting.capacity),
+          .bytes = std::min(
+              {limits_.memory_bytes, limits_.waiting.bytes_max, pacing::kBacklogBatchBytes})};
 }
 
 void WriteQueue::on_spooler_progress(std::vector<Request> requests,
@@ -143,14 +162,20 @@ void WriteQueue::on_spooler_progress(std::vector<Request> requests,
     MutexLock lock(mutex_);
     const TimePoint now = clock_.now();
     for (Request& each : requests) {
-      backlog_.pop(each.encoded.size());
+      // The placeholder of a lost request has another size.
+      backlog_.bytes -= std::min(backlog_.bytes, each.encoded.size());
+      if (--backlog_.requests == 0) backlog_.bytes = 0;
       flush_to_ = std::max(flush_to_, each.number);
       const TimePoint arrived = now - age_of(each.accepted_ms, clock_);
       batcher_.push(std::move(each), arrived);
     }
-    if (replay.requests < replay_.requests)
-      backlog_.delivered(replay_.requests - replay.requests, !replay.is_done, now);
-    if (replay.failure != Code::kOk) backlog_.failed(replay.failure, now);
+    if (replay.requests < replay_.requests) {
+      const pacing::Delivery delivery{.amount = {replay_.requests - replay.requests},
+                                      .is_replay = !replay.is_done};
+      account_ = pacing::after_delivery(state(now), delivery, now);
+    }
+    if (replay.failure != Code::kOk)
+      account_ = pacing::after_failure(account_, replay.failure, now);
     applied_index_ = std::max(applied_index_, replay.applied_index);
     replay_ = replay;
     settled = take_settled();
@@ -171,17 +196,19 @@ std::uint64_t WriteQueue::push(Arrival arrival) {
   {
     MutexLock lock(mutex_);
     const TimePoint now = clock_.now();
+    const pacing::QueueState queue = state(now);
+    const replica::WriterLoad writer = writer_load(now);
+    const pacing::Admission admission = pacing::admit(queue, writer, candidate(bytes), now);
     if (draining_ || stopping_) {
       counts_.refused_stopping++;
       decision = shutting_down();
-    } else if (Status space = has_space(bytes, now); space.code() == Code::kTooLarge) {
+    } else if (admission.reason == pacing::Admission::Reason::kTooLarge) {
       counts_.refused_large++;
-      decision = space;
-    } else if (space.ok() && admissions_.empty() && !numbers_.exhausted()) {
-      const std::optional<Pipeline::Slot> slot = next_slot(now);
-      const std::optional<TimePoint> before = batch_due(slot);
-      decision = enqueue(entry, now);
-      const std::optional<TimePoint> due = batch_due(slot);
+      decision = batcher_.has_room(bytes);
+    } else if (admission.is_now() && admissions_.empty() && !numbers_.exhausted()) {
+      const std::optional<TimePoint> before = due_of(pacing::next_batch(queue, writer));
+      decision = enqueue(entry, queue, admission, now);
+      const std::optional<TimePoint> due = due_of(pacing::next_batch(state(now), writer));
       send = due && *due <= now && !sending_;
       // Wake the thread only if this request changes when it must act.
       wake = !send && due != before;
@@ -212,7 +239,7 @@ bool WriteQueue::add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter
 
 Code WriteQueue::last_failure() {
   MutexLock lock(mutex_);
-  return backlog_.last_failure();
+  return account_.last_failure;
 }
 
 std::uint64_t WriteQueue::flush() {
@@ -296,7 +323,7 @@ raft::Index WriteQueue::applied_index() {
 Report WriteQueue::report() {
   MutexLock lock(mutex_);
   Report report{counts_};
-  report.backlog = backlog_.requests() + replay_.requests;
+  report.backlog = backlog_.requests + replay_.requests;
   report.depth = batcher_.requests() + report.backlog;
   report.bytes = batcher_.bytes();
   report.in_flight = pipeline_.requests();
@@ -335,52 +362,28 @@ std::optional<TimePoint> WriteQueue::due() {
   return earlier(next_event(), spooler_ ? spooler_->due() : std::nullopt);
 }
 
-// The first batch of this start ends all earlier streams, so it waits for the replay.
-std::optional<Pipeline::Slot> WriteQueue::next_slot(TimePoint now) const {
-  if (!replay_.is_done || waits_for_dead_letters()) return std::nullopt;
-  if (const std::optional<Pipeline::Slot> usual = pipeline_.next_slot()) return usual;
-  return backlog_.may_send_extra(now) ? pipeline_.next_slot(bytes_with_extra()) : std::nullopt;
-}
-
-// At earlier levels, the leader cannot tell so many batches apart during a preflight.
-std::size_t WriteQueue::bytes_with_extra() const {
-  return command::has_tentative_entries(target_.cluster_level()) ? target_.in_flight_bytes_max()
-                                                                 : 0;
-}
-
-bool WriteQueue::admits_somebody(TimePoint now) const {
-  return !admissions_.empty() && !numbers_.exhausted() &&
-         has_space(admissions_.first().arrival.encoded.size(), now).ok();
+std::optional<pacing::Admission> WriteQueue::next_admission(const pacing::QueueState& queue,
+                                                            const replica::WriterLoad& writer,
+                                                            TimePoint now) const {
+  if (admissions_.empty() || numbers_.exhausted()) return std::nullopt;
+  return pacing::admit(queue, writer, candidate(admissions_.first().arrival.encoded.size()), now);
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {
-  std::optional<TimePoint> next;
+  const TimePoint now = clock_.now();
+  const pacing::QueueState queue = state(now);
+  const replica::WriterLoad writer = writer_load(now);
+  std::optional<TimePoint> next = admissions_.next_deadline();
   auto consider = [&next](std::optional<TimePoint> time) { next = earlier(next, time); };
   if (numbers_.wants_extension()) consider(extend_at_);
   if (!sending_ && !drained_) {
     if (needs_commit_) return TimePoint::min();
     consider(pipeline_.due());
-    consider(batch_due(next_slot(clock_.now())));
+    consider(due_of(pacing::next_batch(queue, writer)));
   }
-  consider(admissions_.next_deadline());
-  if (admissions_.empty() || numbers_.exhausted()) return next;
-  if (admits_somebody(clock_.now())) return TimePoint::min();
-  // Nothing tells the queue when the pace permits a request, or another write has become long.
-  if (spool_.is_enabled() || backlog_.has_capacity(admissions_.first().arrival.encoded.size())) {
-    consider(admitted_at_ + Backlog::kAdmitEvery);
-  }
+  if (const std::optional<pacing::Admission> admission = next_admission(queue, writer, now))
+    consider(admission->is_now() ? TimePoint::min() : admission->ask_at);
   return next;
-}
-
-std::optional<TimePoint> WriteQueue::batch_due(const std::optional<Pipeline::Slot>& slot) const {
-  if (!slot || batcher_.requests() == 0) return std::nullopt;
-  // While requests wait for space or in the spool, do not wait for a batch to fill.
-  const bool is_urgent = !admissions_.empty() || backlog_.requests() > 0 || is_flushing();
-  const std::optional<TimePoint> due = is_urgent ? batcher_.oldest() : batcher_.due();
-  const bool is_full =
-      backlog_.requests() > 0 || 2 * batcher_.requests() >= limits_.waiting.capacity ||
-      batcher_.bytes() >= std::min(kBacklogBatchBytes, limits_.waiting.bytes_max / 2);
-  return due && !is_full ? std::max(*due, slot->from) : due;
 }
 
 bool WriteQueue::is_flushing() const {
@@ -425,14 +428,18 @@ void WriteQueue::admit_and_expire() {
   std::vector<std::pair<AdmissionQueue::Entry, Result<std::uint64_t>>> decided;
   {
     MutexLock lock(mutex_);
-    const TimePoint now = admitted_at_ = clock_.now();
+    const TimePoint now = clock_.now();
     for (AdmissionQueue::Entry& late : admissions_.take_late(now)) {
       counts_.refused_full++;
       decided.emplace_back(std::move(late), queue_is_full());
     }
-    while (admits_somebody(now)) {
+    const replica::WriterLoad writer = writer_load(now);
+    while (!admissions_.empty()) {
+      const pacing::QueueState queue = state(now);
+      const std::optional<pacing::Admission> admission = next_admission(queue, writer, now);
+      if (!admission || !admission->is_now()) break;
       AdmissionQueue::Entry first = admissions_.take_first();
-      const std::uint64_t number = enqueue(first, now);
+      const std::uint64_t number = enqueue(first, queue, *admission, now);
       decided.emplace_back(std::move(first), number);
     }
   }
@@ -440,7 +447,7 @@ void WriteQueue::admit_and_expire() {
 }
 
 Status WriteQueue::queue_is_full() const {
-  const bool is_disk_full = backlog_.last_failure() == Code::kDiskFull;
+  const bool is_disk_full = account_.last_failure == Code::kDiskFull;
   return {Code::kFull, is_disk_full ? std::string("queue is full: ") + replica::kOnlyReserveLeft
                                     : "queue is full"};
 }

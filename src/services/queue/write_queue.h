@@ -12,8 +12,8 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/thread.h"
+#include "services/queue/pacing.h"
 #include "services/queue/pacing/admission_queue.h"
-#include "services/queue/pacing/backlog.h"
 #include "services/queue/pacing/batcher.h"
 #include "services/queue/pacing/execution_cost.h"
 #include "services/queue/pacing/pipeline.h"
@@ -38,7 +38,7 @@ enum class Progress {
 // Order: requests run in the order of their numbers. Outcome: each accepted request runs exactly
 // once or fails visibly, and its waiter, if any, is called exactly once. A batch whose outcome is
 // unknown is sent again, and the store applies it only once. Durability: with a spooler, the next
-// start delivers what this one has not, before any new request. Bounds: Limits, and Backlog.
+// start delivers what this one has not, before any new request. Bounds: Limits, and pacing.h.
 // Threads: any; only drain() blocks. A caller whose request is due sends the
 // batch itself, and the thread that start() starts does the delayed work. Stop: the destructor
 // refuses or fails all that remains.
@@ -46,7 +46,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
  public:
   struct Limits {
     Batcher::Limits waiting;
-    Pipeline::Limits under_way;
+    pacing::InFlightLimits under_way;
     // With a spool, requests wait only there while those in the batcher have this size.
     std::size_t memory_bytes = 1 << 20;
   };
@@ -148,21 +148,20 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // Blocks until there is work. Returns false when stopping.
   bool wait_for_work() EXCLUDES(mutex_);
   [[nodiscard]] std::optional<TimePoint> next_event() const REQUIRES(mutex_);
-  // When the next batch is due, if the pipeline has room for it.
-  [[nodiscard]] std::optional<TimePoint> batch_due(const std::optional<Pipeline::Slot>& slot) const
-      REQUIRES(mutex_);
   [[nodiscard]] bool is_flushing() const REQUIRES(mutex_);
-  // Whether a new batch may follow those in flight.
-  [[nodiscard]] std::optional<Pipeline::Slot> next_slot(TimePoint now) const REQUIRES(mutex_);
-  // See Pipeline::next_slot().
-  [[nodiscard]] std::size_t bytes_with_extra() const;
+  // What pacing.h needs to know.
+  [[nodiscard]] pacing::QueueState state(TimePoint now) const REQUIRES(mutex_);
+  [[nodiscard]] replica::WriterLoad writer_load(TimePoint now) const REQUIRES(mutex_);
+  [[nodiscard]] pacing::Candidate candidate(std::size_t bytes) const REQUIRES(mutex_);
   // Keeps the leader from committing this request late.
   void await(std::uint64_t number) REQUIRES(mutex_);
-  // Whether a request of this size can be accepted: ok, kFull (for now) or kTooLarge (never).
-  [[nodiscard]] Status has_space(std::size_t bytes, TimePoint now) const REQUIRES(mutex_);
   // All requests up to this number are settled.
   [[nodiscard]] std::uint64_t settled_to() const REQUIRES(mutex_);
-  [[nodiscard]] bool admits_somebody(TimePoint now) const REQUIRES(mutex_);
+  // That of the waiting request which is next in line. Nullopt: there is none, or no number for it.
+  [[nodiscard]] std::optional<pacing::Admission> next_admission(const pacing::QueueState& queue,
+                                                                const replica::WriterLoad& writer,
+                                                                TimePoint now) const
+      REQUIRES(mutex_);
   void extend_numbers() EXCLUDES(mutex_);
   void admit_and_expire() EXCLUDES(mutex_);
   // Sends all batches that are due.
@@ -172,7 +171,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   static Status shutting_down();
   void stop_listening() EXCLUDES(mutex_);
   // Accepts the request, and returns its number. Leaves only Arrival::on_decision.
-  std::uint64_t enqueue(AdmissionQueue::Entry& entry, TimePoint now) REQUIRES(mutex_);
+  std::uint64_t enqueue(AdmissionQueue::Entry& entry, const pacing::QueueState& queue,
+                        const pacing::Admission& admission, TimePoint now) REQUIRES(mutex_);
   // What a request gets that has waited in vain.
   [[nodiscard]] Status queue_is_full() const REQUIRES(mutex_);
   void set_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) REQUIRES(mutex_);
@@ -218,7 +218,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   Batcher batcher_ GUARDED_BY(mutex_);
   Pipeline pipeline_ GUARDED_BY(mutex_);
   ExecutionCost cost_ GUARDED_BY(mutex_);
-  Backlog backlog_ GUARDED_BY(mutex_);
+  pacing::Amount backlog_ GUARDED_BY(mutex_);  // only in the spool, behind the batcher
+  pacing::Account account_ GUARDED_BY(mutex_);
   // The waiters that are not with their requests: those of the backlog, and those that came later.
   std::map<std::uint64_t, std::unique_ptr<Waiter>> waiters_ GUARDED_BY(mutex_);
   std::uint64_t flush_to_ GUARDED_BY(mutex_) = 0;  // requests up to this number are due
@@ -235,7 +236,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   bool sending_ GUARDED_BY(mutex_) = false;       // a thread is in send_due()
   std::size_t answering_ GUARDED_BY(mutex_) = 0;  // batches whose waiters are being called
   TimePoint extend_at_ GUARDED_BY(mutex_);
-  TimePoint admitted_at_ GUARDED_BY(mutex_);  // the last attempt
   bool draining_ GUARDED_BY(mutex_) = false;
   bool drained_ GUARDED_BY(mutex_) = false;
   bool listening_ GUARDED_BY(mutex_) = true;

@@ -54,13 +54,12 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
     if (again->is_repeated) counts_.resends++;
     return again;
   }
-  const std::optional<Pipeline::Slot> slot = next_slot(now);
-  const std::optional<TimePoint> due = batch_due(slot);
-  if (!due || *due > now) return std::nullopt;
+  const std::optional<pacing::Slot> slot = pacing::next_batch(state(now), writer_load(now));
+  if (!slot || slot->from > now) return std::nullopt;
   Batch batch = batcher_.take(slot->bytes_max);
   if (is_flushing() && batch.reason == FlushReason::kTime) batch.reason = FlushReason::kWaiter;
-  if (!admissions_.empty() || backlog_.requests() > 0) batch.reason = FlushReason::kSize;
-  if (backlog_.requests() > 0) spooler_->wake();
+  if (!admissions_.empty() || backlog_.requests > 0) batch.reason = FlushReason::kSize;
+  if (backlog_.requests > 0) spooler_->wake();
   counts_.count_sent(batch, now);
   pipeline_.add(std::move(batch.requests), batch.arrived.front(), now);
   return pipeline_.next_to_send(now, level);
@@ -86,8 +85,11 @@ WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch co
   counts_.count_completed(completed);
   applied_index_ = std::max(applied_index_, completed.outcome.index);
   std::vector<Request>& requests = completed.requests;
+  const TimePoint now = clock_.now();
+  account_ = pacing::after_delivery(
+      state(now),
+      {{requests.size(), completed.bytes}, completed.failures(), completed.was_deferred()}, now);
   completed.outcome.results.resize(requests.size());
-  backlog_.delivered(requests.size(), false, clock_.now());
   const std::uint64_t first = requests.front().number;
   for (auto each = waiters_.lower_bound(first);
        each != waiters_.end() && each->first <= requests.back().number;
@@ -110,7 +112,7 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
 }
 
 void WriteQueue::finish_answers(CompletedBatch answers) {
-  auto& [requests, outcome, took] = answers.completed;
+  auto& [requests, outcome, took, bytes] = answers.completed;
   for (std::size_t i = 0; i < requests.size(); i++) {
     if (!requests[i].waiter) continue;
     const std::uint64_t own = outcome.results[i].index;
@@ -137,8 +139,13 @@ bool WriteQueue::on_stream_executed(std::uint64_t epoch, std::uint64_t last, raf
   executed_index_ = index;
   // The replay of an earlier start sends one batch at a time. But until its first one is done, such
   // entries come from the log of a restart, which late commits make quick.
-  const bool is_awaited = epoch == epoch_ ? pipeline_.executed(last, bytes_with_extra(), now)
-                                          : is_proposer || replay_.applied_index != raft::Index();
+  bool is_awaited = is_proposer || replay_.applied_index != raft::Index();
+  if (epoch == epoch_) {
+    const Pipeline::Commit commit = pipeline_.executed(last, now);
+    is_awaited = commit == Pipeline::Commit::kIsOfLastBatch
+                     ? !pacing::next_slot(state(now), writer_load(now))
+                     : commit == Pipeline::Commit::kIsAwaited;
+  }
   needs_commit_ |= is_awaited && !is_proposer;
   const bool may_have_slot =
       pipeline_.batches() >= limits_.under_way.batches && batcher_.requests() > 0;
@@ -161,7 +168,8 @@ void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
     MutexLock lock(mutex_);
     counts_.count_failure(why.code());
     failure = pipeline_.failed(first, why, clock_.now());
-    if (failure == Pipeline::Failure::kOutage) backlog_.failed(why.code(), clock_.now());
+    if (failure == Pipeline::Failure::kOutage)
+      account_ = pacing::after_failure(account_, why.code(), clock_.now());
   }
   if (failure == Pipeline::Failure::kReplaced)
     log("queue", "cannot store the batch that starts at sequence number {}: {}", first, why.text());

@@ -31,12 +31,10 @@ void Store::listen(BatchListener* listener) {
   if (parts_->machine_) parts_->machine_->listen(listener);  // a closed store has no results
 }
 
-std::size_t Store::in_flight_bytes_max() const {
-  return parts_->machine_->space().in_flight_bytes_max();
-}
-
-bool Store::is_busy_with_other_writes() const {
-  return parts_->machine_->writer_time().is_busy_with_other_writes(parts_->clock_.now());
+WriterLoad Store::writer_load(TimePoint now) const {
+  Machine& machine = *parts_->machine_;
+  return {machine.writer_time().is_busy_with_other_writes(now),
+          machine.space().in_flight_bytes_max()};
 }
 
 Nanos Store::time_of_batches() const { return parts_->machine_->writer_time().of_batches(); }

@@ -68,8 +68,7 @@ class Store final {
 
   // These connect this node's write queue to the state machine. BatchSink documents them.
   void listen(BatchListener* listener);
-  [[nodiscard]] std::size_t in_flight_bytes_max() const;
-  [[nodiscard]] bool is_busy_with_other_writes() const;
+  [[nodiscard]] WriterLoad writer_load(TimePoint now) const;
 
   // See WriterTime::of_batches().
   [[nodiscard]] Nanos time_of_batches() const;

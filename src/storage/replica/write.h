@@ -100,6 +100,13 @@ struct WriteOptions {
   bool must_be_short = false;
 };
 
+// All that a write queue knows of the writer, apart from its own batches.
+struct WriterLoad {
+  // Batches that take long wait for writes that are not queued. See WriterTime.
+  bool is_busy_with_other_writes = false;
+  std::size_t in_flight_bytes_max = 0;  // see SpacePolicy::in_flight_bytes_max()
+};
+
 // The destination of a write queue's batches.
 class BatchSink {
  public:
@@ -107,11 +114,8 @@ class BatchSink {
   // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
   [[nodiscard]] virtual raft::RaftId raft_id() = 0;
   [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
-  // See SpacePolicy::in_flight_bytes_max(). From any thread, under any lock.
-  [[nodiscard]] virtual std::size_t in_flight_bytes_max() { return 0; }
-  // Whether batches that take long wait for writes that are not queued. From any thread, under any
-  // lock.
-  [[nodiscard]] virtual bool is_busy_with_other_writes() { return false; }
+  // From any thread, under any lock.
+  [[nodiscard]] virtual WriterLoad writer_load(TimePoint /*now*/) { return {}; }
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
   // whose predecessor is missing fails with kUnavailable. If a batch takes several entries, its

@@ -53,7 +53,7 @@ Batcher::Limits random_waiting(Random& random) {
           .timeout = std::chrono::milliseconds(1 + random.below(50))};
 }
 
-Pipeline::Limits random_under_way(Random& random) {
+pacing::InFlightLimits random_under_way(Random& random) {
   return {.batches = 1 + random.below(4), .bytes = 10 + random.below(100)};
 }
 

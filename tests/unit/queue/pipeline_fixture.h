@@ -14,7 +14,7 @@
 
 namespace rqlite::queue {
 
-// Limits in these tests: 3 batches and 100 bytes in flight. All requests of a batch have the same
+// All requests of a batch have the same
 // one-character name, which also names the batch. The stream begins with 10.
 class PipelineTest : public ::testing::Test {
  protected:
@@ -39,7 +39,6 @@ class PipelineTest : public ::testing::Test {
   }
   void add_and_send(const std::vector<std::string>& batches) {
     for (const std::string& batch : batches) {
-      ASSERT_TRUE(pipeline_.next_slot().has_value());
       add(batch);
       ASSERT_THAT(send(), ::testing::ElementsAre(batch));
     }
@@ -71,7 +70,7 @@ class PipelineTest : public ::testing::Test {
   std::chrono::nanoseconds time_ = std::chrono::hours(1);
   std::uint64_t next_ = 10;
   std::map<std::string, std::uint64_t> first_of_;
-  Pipeline pipeline_{{.batches = 3, .bytes = 100}};
+  Pipeline pipeline_;
 };
 
 }  // namespace rqlite::queue

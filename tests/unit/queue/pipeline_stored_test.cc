@@ -112,7 +112,7 @@ TEST_F(PipelineTest, FailedQuestionAboutABatchHoldsNoLaterOneUp) {
   (void)fail("a", Code::kNoLeader);
   time_ += 1s;
   EXPECT_EQ(pipeline_.next_to_send(now())->stored_at, kHere);
-  EXPECT_TRUE(pipeline_.next_slot().has_value());
+  EXPECT_FALSE(pipeline_.in_flight().has_lost_batch);
 }
 
 TEST_F(PipelineTest, LocallyAppliedBatchCannotBeRefused) {

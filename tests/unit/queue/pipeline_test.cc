@@ -22,11 +22,11 @@ TEST_F(PipelineTest, EachBatchIsSentOnceAndTakenOutWhenItIsApplied) {
   EXPECT_EQ(pipeline_.due(), std::nullopt);
   EXPECT_THAT(send(), IsEmpty());
   EXPECT_EQ(pipeline_.requests(), 2u);
-  EXPECT_EQ(pipeline_.bytes(), 2u);
+  EXPECT_EQ(pipeline_.in_flight().bytes, 2u);
   EXPECT_TRUE(apply("ab"));
   EXPECT_EQ(pipeline_.batches(), 0u);
   EXPECT_EQ(pipeline_.requests(), 0u);
-  EXPECT_EQ(pipeline_.bytes(), 0u);
+  EXPECT_EQ(pipeline_.in_flight().bytes, 0u);
 }
 
 TEST_F(PipelineTest, TheOldestIsOfTheFirstBatchThatIsNotApplied) {
@@ -49,39 +49,25 @@ TEST_F(PipelineTest, SendNamesPositionOfBatch) {
   EXPECT_EQ(again->batch, "ab");
 }
 
-TEST_F(PipelineTest, NumberOfBatchesInFlightIsLimited) {
-  add_and_send({"a", "b", "c"});
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
+TEST_F(PipelineTest, AddsUpTheBatchesInFlight) {
+  add_and_send({"a", "bb", "ccc"});
   EXPECT_TRUE(apply("a"));
-  EXPECT_TRUE(pipeline_.next_slot().has_value());
-}
-
-TEST_F(PipelineTest, BytesInFlightAreLimited) {
-  add_and_send({std::string(99, 'a')});
-  EXPECT_TRUE(pipeline_.next_slot().has_value());
-  add_and_send({"b"});
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
-}
-
-TEST_F(PipelineTest, SingleBatchCanExceedByteLimit) {
-  add_and_send({std::string(200, 'a')});
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
-  EXPECT_TRUE(apply(std::string(200, 'a')));
-  EXPECT_TRUE(pipeline_.next_slot().has_value());
+  const Pipeline::InFlight all = pipeline_.in_flight();
+  EXPECT_THAT((std::vector{all.batches, all.requests, all.bytes}), ElementsAre(2, 5, 5));
 }
 
 TEST_F(PipelineTest, NoBatchIsSentAfterLostOne) {
   add_and_send({"a", "b"});
   (void)fail("a");
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
+  EXPECT_TRUE(pipeline_.in_flight().has_lost_batch);
   time_ += 20ms;
   EXPECT_THAT(send(), ElementsAre("a"));
   // The first attempt to send b is not answered yet.
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
+  EXPECT_TRUE(pipeline_.in_flight().has_lost_batch);
   (void)fail("b");
   EXPECT_TRUE(apply("a"));
   EXPECT_THAT(send(), ElementsAre("b"));
-  EXPECT_TRUE(pipeline_.next_slot().has_value());
+  EXPECT_FALSE(pipeline_.in_flight().has_lost_batch);
 }
 
 // Retries.
@@ -144,22 +130,16 @@ TEST_F(PipelineTest, BatchBehindADeferredOneWaitsForItAndShowsNoOutage) {
   EXPECT_EQ(fail("c"), kOutage);
 }
 
-TEST_F(PipelineTest, DeferralLeavesOneBatchOfHalfTheSizeInFlight) {
-  const auto apply_in_parts = [this](const std::string& batch, command::RequestResult::Key key) {
+TEST_F(PipelineTest, ResultOfAnotherEntryShowsADeferralUnlessItIsReplayed) {
+  const auto was_deferred = [this](const std::string& batch, command::RequestResult::Key key) {
     add_and_send({batch});
     replica::Applied outcome{raft::Index(8), std::vector<command::RequestResult>(batch.size())};
     outcome.results.front().index = 7;
     outcome.results.front().key = key;
-    ASSERT_TRUE(pipeline_.applied(first_of_[batch], std::move(outcome), now()).has_value());
+    return pipeline_.applied(first_of_[batch], std::move(outcome), now())->was_deferred();
   };
-  apply_in_parts("aaaaaa", command::RequestResult::Key::kReplayed);
-  EXPECT_EQ(pipeline_.next_slot().value().bytes_max, SIZE_MAX);
-  apply_in_parts("bbbbbb", command::RequestResult::Key::kFirst);
-  EXPECT_EQ(pipeline_.next_slot().value().bytes_max, 3U);
-  add_and_send({"c"});
-  EXPECT_FALSE(pipeline_.next_slot().has_value());
-  EXPECT_TRUE(apply("c"));
-  add_and_send({"d", "e"});
+  EXPECT_FALSE(was_deferred("aaaaaa", command::RequestResult::Key::kReplayed));
+  EXPECT_TRUE(was_deferred("bbbbbb", command::RequestResult::Key::kFirst));
 }
 
 // Outcomes.
@@ -213,7 +193,7 @@ TEST_F(PipelineTest, TakesRemainingRequests) {
   const std::vector<Request> left = pipeline_.take_all();
   ASSERT_EQ(left.size(), 4u);
   EXPECT_EQ(left[3].number, 13u);
-  EXPECT_EQ(pipeline_.requests() + pipeline_.bytes() + pipeline_.batches(), 0u);
+  EXPECT_EQ(pipeline_.requests() + pipeline_.in_flight().bytes + pipeline_.batches(), 0u);
   EXPECT_EQ(pipeline_.due(), std::nullopt);
 }
 
@@ -225,7 +205,7 @@ TEST_F(PipelineTest, UnstorableBatchIsReplacedByFailingRequests) {
     EXPECT_EQ(fail("abc", code), kReplaced);
     EXPECT_THAT(send(), ElementsAre("(because)(because)(because)"));
     EXPECT_TRUE(apply("abc"));
-    EXPECT_EQ(pipeline_.bytes(), 0u);
+    EXPECT_EQ(pipeline_.in_flight().bytes, 0u);
     first_of_.clear();
   }
 }
@@ -246,17 +226,6 @@ TEST_F(PipelineTest, RefusedReplacementIsResentAfterPause) {
   EXPECT_EQ(fail("a", Code::kTooLarge), kOutage);
   EXPECT_THAT(send(), IsEmpty());
   EXPECT_EQ(pause(), 20ms);
-}
-
-TEST(PipelineStatementsTest, NoBatchFollowsOneWithManyStatements) {
-  for (const std::size_t statements : {9u, 10u}) {
-    Pipeline pipeline({.statements = 10});
-    std::vector<Request> requests;
-    requests.push_back({1, "x", nullptr, statements});
-    pipeline.add(std::move(requests), TimePoint(), TimePoint());
-    ASSERT_TRUE(pipeline.next_to_send(TimePoint()).has_value());
-    EXPECT_EQ(pipeline.next_slot().has_value(), statements < 10);
-  }
 }
 
 }  // namespace

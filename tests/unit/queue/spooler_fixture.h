@@ -24,8 +24,9 @@ class ModelCluster final : public replica::BatchSink {
 
   raft::RaftId raft_id() override { return self; }
   std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
-  std::size_t in_flight_bytes_max() override { return bytes_with_extra; }
-  bool is_busy_with_other_writes() override { return runs_long_write; }
+  replica::WriterLoad writer_load(TimePoint) override {
+    return {runs_long_write, bytes_with_extra};
+  }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index, std::unique_ptr<replica::WriteCallback>) override { confirmations++; }

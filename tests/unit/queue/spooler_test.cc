@@ -208,6 +208,12 @@ TEST_F(SpoolerTest, QueueDoesNotWaitForTheLogThatARestartApplies) {
   EXPECT_EQ(cluster.confirmations, 0);
 }
 
+TEST_F(SpoolerTest, QueueThatCannotSendMoreAwaitsTheCommitOfItsLastBatch) {
+  push_many(6);
+  EXPECT_FALSE(cluster.execute(0));
+  EXPECT_TRUE(cluster.execute(1));
+}
+
 TEST_F(SpoolerTest, FollowerTellsTheLeaderWhenAClientWaitsForALateCommit) {
   cluster.leads = false;
   push_many(3);

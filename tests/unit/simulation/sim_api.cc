@@ -137,18 +137,16 @@ raft::RaftId SimApi::raft_id() { return node_.id(); }
 
 std::uint32_t SimApi::cluster_level() { return queue_ ? node_.database().view().level() : level_; }
 
-// The queue sends extra batches in two seconds of three.
-std::size_t SimApi::in_flight_bytes_max() {
-  const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
-  return static_cast<std::size_t>(seconds % 3) * 2000;
-}
-
-// No write takes simulated time, so the queue is told so in one second of four. Other writes that
-// hold its batches up count as a fault. Without faults, they only run beside a queue that delivers.
-bool SimApi::is_busy_with_other_writes() {
+replica::WriterLoad SimApi::writer_load(TimePoint now) {
+  // No write takes simulated time, so the queue is told so in one second of four. Other writes that
+  // hold its batches up count as a fault. Without faults, they only run beside a queue that
+  // delivers.
   constexpr std::uint64_t kRecentMs = 50;
-  if (world_.waits.is_fault_free()) return world_.now_ms < delivered_ms_ + kRecentMs;
-  return world_.now_ms / 1000 % 4 == 0;
+  const bool is_busy = world_.waits.is_fault_free() ? world_.now_ms < delivered_ms_ + kRecentMs
+                                                    : world_.now_ms / 1000 % 4 == 0;
+  // The queue sends extra batches in two seconds of three.
+  const auto seconds = now.time_since_epoch() / std::chrono::seconds(1);
+  return {is_busy, static_cast<std::size_t>(seconds % 3) * 2000};
 }
 
 void SimApi::close() {

@@ -64,8 +64,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
 
   raft::RaftId raft_id() override;
   std::uint32_t cluster_level() override;
-  std::size_t in_flight_bytes_max() override;
-  bool is_busy_with_other_writes() override;
+  replica::WriterLoad writer_load(TimePoint now) override;
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override;

@@ -16,26 +16,38 @@ using namespace std::chrono_literals;
 constexpr std::chrono::nanoseconds kBackoffMin = 20ms;
 constexpr std::chrono::nanoseconds kBackoffMax = 1s;
 
-constexpr std::size_t kRequestsPerFailure = 64;
 // A leader that needs longer than this node for a batch is not just committing late.
 constexpr std::chrono::nanoseconds kOverdueAfter = 2s;
 
 }  // namespace
 
-std::optional<Pipeline::Slot> Pipeline::next_slot(std::size_t bytes_with_extra) const {
-  if (in_flight_.empty()) return Slot{.bytes_max = bytes_after_deferral_.value_or(SIZE_MAX)};
-  // After a lost batch, no later one could be applied.
-  const bool is_lost = std::ranges::any_of(
-      in_flight_, [](const InFlightBatch& each) { return each.in_vain || !each.awaits_answer; });
-  if (is_lost || bytes_after_deferral_ || statements_ >= limits_.statements) return std::nullopt;
-  if (in_flight_.size() < limits_.batches && bytes_ < limits_.bytes) return Slot();
-  const bool may_add = bytes_ < bytes_with_extra && !has_many_failures_ &&
-                       std::max(statements_, requests_) < limits_.statements / 2;
-  return may_add ? std::optional(Slot{added_at_ + kExtraEvery}) : std::nullopt;
+std::size_t Pipeline::CompletedBatch::failures() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      outcome.results, [](const command::RequestResult& each) { return !each.ok(); }));
+}
+
+bool Pipeline::CompletedBatch::was_deferred() const {
+  // A replayed result names the entry of the original request.
+  return std::ranges::any_of(outcome.results, [](const command::RequestResult& each) {
+    return each.index != 0 && each.key == command::RequestResult::Key::kFirst;
+  });
+}
+
+Pipeline::InFlight Pipeline::in_flight() const {
+  const auto is_lost = [](const InFlightBatch& each) {
+    return each.in_vain || !each.awaits_answer;
+  };
+  return {.batches = in_flight_.size(),
+          .requests = requests_,
+          .statements = statements_,
+          .bytes = bytes_,
+          .unexecuted_bytes = unexecuted_bytes_,
+          .added_at = added_at_,
+          .has_lost_batch = std::ranges::any_of(in_flight_, is_lost)};
 }
 
 void Pipeline::add(std::vector<Request> requests, TimePoint arrived, TimePoint now) {
-  CHECK(next_slot(SIZE_MAX) && !requests.empty());
+  CHECK(!in_flight().has_lost_batch && !requests.empty());
   InFlightBatch& added = in_flight_.emplace_back();
   added.first = requests.front().number;
   CHECK(last_added_ == 0 || added.first == last_added_ + 1);
@@ -62,17 +74,19 @@ void Pipeline::await(std::uint64_t number) {
     each.is_awaited |= each.first <= number && number <= each.last();
 }
 
-bool Pipeline::executed(std::uint64_t last, std::size_t bytes_with_extra, TimePoint now) {
+Pipeline::Commit Pipeline::executed(std::uint64_t last, TimePoint now) {
+  using enum Commit;
   executed_ = std::max(executed_, last);
   const auto next = std::ranges::upper_bound(in_flight_, last, {}, &InFlightBatch::first);
-  if (next == in_flight_.begin()) return false;
+  if (next == in_flight_.begin()) return kMayBeLate;
   InFlightBatch& batch = *std::prev(next);
   // The leader proposes the rest of a split batch only afterwards.
-  if (last != batch.last()) return last < batch.last();
+  if (last != batch.last()) return last < batch.last() ? kIsAwaited : kMayBeLate;
   batch.executed_at = now;
   count_unexecuted(now);
-  if (batch.is_awaited) return true;
-  return next == in_flight_.end() ? !next_slot(bytes_with_extra) : next->in_vain;
+  if (batch.is_awaited) return kIsAwaited;
+  if (next == in_flight_.end()) return kIsOfLastBatch;
+  return next->in_vain ? kIsAwaited : kMayBeLate;
 }
 
 void Pipeline::count_unexecuted(TimePoint now) {
@@ -86,7 +100,7 @@ void Pipeline::count_unexecuted(TimePoint now) {
 std::optional<std::size_t> Pipeline::first_unsent() const {
   for (std::size_t i = 0; i < in_flight_.size(); i++) {
     if (in_flight_[i].awaits_answer) continue;
-    if (i > 0 && (in_flight_[i].was_sent || bytes_after_deferral_)) break;
+    if (i > 0 && in_flight_[i].was_sent) break;
     return i;
   }
   return std::nullopt;
@@ -138,12 +152,8 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   // All earlier batches are applied too, even if their answers come later.
   applied_ = std::max(applied_, flight->last());
   committed_ = std::max(committed_, applied_);
-  adapt_to_deferrals(flight->bytes, outcome);
-  const auto failures = std::ranges::count_if(
-      outcome.results, [](const command::RequestResult& each) { return !each.ok(); });
-  has_many_failures_ =
-      static_cast<std::size_t>(failures) * kRequestsPerFailure > flight->requests.size();
-  CompletedBatch completed{std::move(flight->requests), std::move(outcome), now - flight->taken};
+  CompletedBatch completed{std::move(flight->requests), std::move(outcome), now - flight->taken,
+                           flight->bytes};
   requests_ -= completed.requests.size();
   bytes_ -= flight->bytes;
   statements_ -= flight->statements;
@@ -152,21 +162,6 @@ Pipeline::CompletedBatch Pipeline::complete(std::deque<InFlightBatch>::iterator 
   backoff_ = {};
   not_before_ = {};
   return completed;
-}
-
-void Pipeline::adapt_to_deferrals(std::size_t bytes, const replica::Applied& outcome) {
-  constexpr std::size_t kGrowthBytesMin = 1024;
-  // A replayed result names the entry of the original request.
-  const bool was_deferred =
-      std::ranges::any_of(outcome.results, [](const command::RequestResult& each) {
-        return each.index != 0 && each.key == command::RequestResult::Key::kFirst;
-      });
-  if (was_deferred) {
-    bytes_after_deferral_ = bytes / 2;
-  } else if (bytes_after_deferral_) {
-    *bytes_after_deferral_ += std::max(*bytes_after_deferral_ / 8, kGrowthBytesMin);
-    if (*bytes_after_deferral_ >= limits_.bytes / limits_.batches) bytes_after_deferral_.reset();
-  }
 }
 
 Pipeline::Failure Pipeline::failed(std::uint64_t first, const Status& why, TimePoint now) {

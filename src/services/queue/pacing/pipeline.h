@@ -24,24 +24,9 @@ namespace rqlite::queue {
 // failed batch is sent again once it is the first, and only a failure of the first shows an outage.
 // A batch that can never be stored is replaced by requests that only fail.
 //
-// Deferrals: the leader may need several entries for a batch, and the batches behind it then fail.
-// Each attempt is a copy in the log. So after a deferral, one batch is in flight at a time, of half
-// the size. That size grows with each batch that needs only one entry, until it is no limit.
-//
-// Extra batches: a target that commits late (replica/apply/late_commit.h) answers only about once a
-// second, and not at all during a snapshot. So there may be more batches than Limits says: a full
-// one at any time, and others every kExtraEvery. That ends while many requests fail, because the
-// replicated state keeps only 10,000 failures of a stream for a batch that is sent again.
-//
 // Has no thread, lock or clock. Not thread-safe.
 class Pipeline {
  public:
-  struct Limits {
-    std::size_t batches = 4;
-    std::size_t bytes = 16 << 20;      // with this many in flight, no batch is added
-    std::size_t statements = 1 << 19;  // likewise, because their results take memory
-  };
-
   // A batch to be sent.
   struct Send {
     std::uint64_t first = 0;  // number of its first request
@@ -57,31 +42,40 @@ class Pipeline {
     std::vector<Request> requests;
     replica::Applied outcome;
     std::chrono::nanoseconds took{};  // since it was added
+    std::size_t bytes = 0;
+
+    [[nodiscard]] std::size_t failures() const;
+    // Whether the leader has needed several entries for it.
+    [[nodiscard]] bool was_deferred() const;
   };
 
-  explicit Pipeline(Limits limits) : limits_(limits) {}
-
-  // Each batch in flight takes a connection to a remote leader.
-  static constexpr std::chrono::milliseconds kExtraEvery{30};
-
-  // When the next batch may be added, and its size; nullopt if another one must complete first.
-  struct Slot {
-    TimePoint from = TimePoint::min();  // a full batch need not wait for it
-    std::size_t bytes_max = SIZE_MAX;
+  // All batches together.
+  struct InFlight {
+    std::size_t batches = 0;
+    std::size_t requests = 0;
+    std::size_t statements = 0;
+    std::size_t bytes = 0;
+    // Of the batches that the leader has yet to execute, as far as this node can tell.
+    std::size_t unexecuted_bytes = 0;
+    TimePoint added_at = {};      // of the last batch
+    bool has_lost_batch = false;  // so no further batch could be applied
   };
-  // Extra batches may be added while all batches together have less than `bytes_with_extra`.
-  [[nodiscard]] std::optional<Slot> next_slot(std::size_t bytes_with_extra = 0) const;
-  // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: it has a slot.
+  [[nodiscard]] InFlight in_flight() const;
+
+  // Adds the next batch, whose oldest request arrived at `arrived`. Precondition: none is lost.
   void add(std::vector<Request> requests, TimePoint arrived, TimePoint now);
 
   // A client waits for this request, which need not be added yet.
   void await(std::uint64_t number);
-  // This node has executed the requests up to `last`, but may commit them late. Returns whether
-  // a client waits for that commit, or the pipeline does before it can send more.
-  bool executed(std::uint64_t last, std::size_t bytes_with_extra, TimePoint now);
+  // Who waits for the commit of executed requests.
+  enum class Commit : std::uint8_t {
+    kMayBeLate,
+    kIsAwaited,      // by a client, or by the batch that must be sent next
+    kIsOfLastBatch,  // it may be late if the queue can send another one
+  };
+  // This node has executed the requests up to `last`, but may commit them late.
+  Commit executed(std::uint64_t last, TimePoint now);
   [[nodiscard]] std::uint64_t executed_to() const { return executed_; }
-  // Of the batches that the leader has yet to execute, as far as this node can tell.
-  [[nodiscard]] std::size_t unexecuted_bytes() const { return unexecuted_bytes_; }
 
   // When the next batch must be sent; nullopt if none is waiting for that.
   [[nodiscard]] std::optional<TimePoint> due() const;
@@ -115,7 +109,6 @@ class Pipeline {
 
   [[nodiscard]] std::size_t batches() const { return in_flight_.size(); }
   [[nodiscard]] std::size_t requests() const { return requests_; }
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Arrival of the oldest request. Precondition: batches() > 0.
   [[nodiscard]] TimePoint oldest() const { return in_flight_.front().arrived; }
   // The highest number up to which the leader has applied all requests, and the same for the leader
@@ -158,17 +151,13 @@ class Pipeline {
   std::deque<InFlightBatch>::iterator find(std::uint64_t first);
   CompletedBatch complete(std::deque<InFlightBatch>::iterator flight, replica::Applied outcome,
                           TimePoint now);
-  void adapt_to_deferrals(std::size_t bytes, const replica::Applied& outcome);
   void count_unexecuted(TimePoint now);
 
-  const Limits limits_;
   std::deque<InFlightBatch> in_flight_;
   std::size_t requests_ = 0;
   std::size_t bytes_ = 0;  // of the batches
   std::size_t unexecuted_bytes_ = 0;
   std::size_t statements_ = 0;
-  bool has_many_failures_ = false;                   // in the last completed batch
-  std::optional<std::size_t> bytes_after_deferral_;  // the limit for a batch
   std::chrono::nanoseconds backoff_{};
   TimePoint not_before_{};
   TimePoint added_at_;  // of the last addition

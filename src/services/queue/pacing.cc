@@ -1,0 +1,166 @@
+#include "services/queue/pacing.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace rqlite::queue::pacing {
+namespace {
+
+using Reason = Admission::Reason;
+
+// In seconds of work: the unit of the pace, and what only a stall or a very long pause exceeds.
+constexpr double kUsualWork = 0.1;
+constexpr double kWorkMax = 0.5;
+// Nothing tells the queue when the cost has changed, or another write has become long.
+constexpr std::chrono::milliseconds kAskEvery{5};
+// How much unused time the pace makes up for.
+constexpr auto kBurstMax = 4 * kAskEvery;
+constexpr std::chrono::hours kNever{24 * 365 * 100};
+
+// A healthy cluster refuses a batch now and then, for example while its leader changes.
+constexpr std::chrono::seconds kStalledAfter{1};
+// Batches that are delivered more often do not wait for other writes, however many there are.
+constexpr std::chrono::milliseconds kHeldUpAfter{100};
+constexpr std::uint64_t kStoredPerAdmitted = 2;
+// Clients cannot save up for a burst while a large backlog drains.
+constexpr std::uint64_t kCreditMax = 8192;
+
+// The replicated state keeps only 10,000 failures of a stream for a batch that is sent again. So
+// there are no extra batches while more than one of so many requests fails.
+constexpr std::size_t kRequestsPerFailure = 64;
+
+// The seconds that the writer needs for all accepted requests.
+double unexecuted_work(const QueueState& queue) {
+  const std::size_t bytes =
+      queue.in_flight.unexecuted_bytes + queue.in_batcher.bytes + queue.backlog.bytes;
+  return static_cast<double>(bytes) * queue.seconds_per_byte;
+}
+
+Nanos time_of(double seconds) {
+  const std::chrono::duration<double> time(seconds);
+  return time < kNever ? std::chrono::duration_cast<Nanos>(time) : kNever;
+}
+
+// The time that the pace sets aside for a request of this size.
+Nanos time_for(const QueueState& queue, std::size_t bytes) {
+  if (queue.account.last_failure != Code::kOk) return {};
+  const double fill = unexecuted_work(queue) / kUsualWork;
+  return time_of(static_cast<double>(bytes) * queue.seconds_per_byte * fill * fill);
+}
+
+bool is_held_up(const QueueState& queue, const replica::WriterLoad& writer, TimePoint now) {
+  return queue.account.is_stalled ||
+         (writer.is_busy_with_other_writes && now - queue.account.delivered_at >= kHeldUpAfter);
+}
+
+// Linearizable reads and the writes of other nodes wait for all that is in the log.
+bool may_send_extra(const QueueState& queue) {
+  const double work =
+      static_cast<double>(queue.in_flight.unexecuted_bytes) * queue.seconds_per_byte;
+  // A backlog is to stay on disk.
+  return work < (queue.backlog.requests > 0 ? kUsualWork : kWorkMax);
+}
+
+std::optional<std::size_t> bytes_after(const Delivery& delivery, const QueueState& queue) {
+  constexpr std::size_t kGrowthBytesMin = 1024;
+  if (delivery.was_deferred) return delivery.amount.bytes / 2;
+  const std::optional<std::size_t> before = queue.account.bytes_after_deferral;
+  if (!before) return std::nullopt;
+  const std::size_t bytes = *before + std::max(*before / 8, kGrowthBytesMin);
+  const InFlightLimits& limits = queue.in_flight_limits;
+  return bytes < limits.bytes / limits.batches ? std::optional(bytes) : std::nullopt;
+}
+
+}  // namespace
+
+bool has_capacity(const QueueState& queue, std::size_t bytes) {
+  const Batcher::Limits& limits = queue.waiting_limits;
+  return queue.in_batcher.requests + queue.backlog.requests < limits.capacity &&
+         queue.in_batcher.bytes + queue.backlog.bytes + bytes <= limits.bytes_max;
+}
+
+Admission admit(const QueueState& queue, const replica::WriterLoad& writer,
+                const Candidate& candidate, TimePoint now) {
+  const Account& account = queue.account;
+  if (candidate.bytes > queue.waiting_limits.bytes_max) return {Reason::kTooLarge};
+  const auto wait = [now](Reason why) { return Admission{why, {}, now + kAskEvery}; };
+  if (!candidate.fits_spool) return wait(Reason::kSpoolIsFull);
+
+  const bool fits = has_capacity(queue, candidate.bytes);
+  const Nanos takes = time_for(queue, candidate.bytes);
+  if (fits && account.paced_to + takes <= now) return {Reason::kWithinPace, takes};
+  if (!queue.may_spool)
+    return fits ? wait(Reason::kBeyondPace) : Admission{Reason::kBeyondCapacity};
+  if (is_held_up(queue, writer, now) || account.credit >= kStoredPerAdmitted)
+    return {Reason::kAsExcess};
+  return wait(fits ? Reason::kBeyondPace : Reason::kBeyondCapacity);
+}
+
+std::optional<Slot> next_slot(const QueueState& queue, const replica::WriterLoad& writer) {
+  const Account& account = queue.account;
+  const Pipeline::InFlight& in_flight = queue.in_flight;
+  const InFlightLimits& limits = queue.in_flight_limits;
+  if (!queue.may_send || in_flight.has_lost_batch) return std::nullopt;
+  if (in_flight.batches == 0)
+    return Slot{.bytes_max = account.bytes_after_deferral.value_or(SIZE_MAX)};
+  if (account.bytes_after_deferral || in_flight.statements >= limits.statements)
+    return std::nullopt;
+  if (in_flight.batches < limits.batches && in_flight.bytes < limits.bytes) return Slot();
+  const bool may_be_extra =
+      in_flight.bytes < writer.in_flight_bytes_max && !account.has_many_failures &&
+      std::max(in_flight.statements, in_flight.requests) < limits.statements / 2 &&
+      may_send_extra(queue);
+  return may_be_extra ? std::optional(Slot{in_flight.added_at + kExtraEvery}) : std::nullopt;
+}
+
+std::optional<Slot> next_batch(const QueueState& queue, const replica::WriterLoad& writer) {
+  if (queue.in_batcher.requests == 0) return std::nullopt;
+  const bool has_backlog = queue.backlog.requests > 0;
+  const std::optional<TimePoint> due =
+      queue.is_urgent || has_backlog ? queue.oldest : queue.batcher_due;
+  const std::optional<Slot> slot = next_slot(queue, writer);
+  if (!due || !slot) return std::nullopt;
+  const Batcher::Limits& limits = queue.waiting_limits;
+  const bool is_full = has_backlog || 2 * queue.in_batcher.requests >= limits.capacity ||
+                       queue.in_batcher.bytes >= std::min(kBacklogBatchBytes, limits.bytes_max / 2);
+  return Slot{is_full ? *due : std::max(*due, slot->from), slot->bytes_max};
+}
+
+Account after_admission(const QueueState& queue, const Admission& admission, TimePoint now) {
+  Account account = queue.account;
+  if (queue.is_idle) account.delivered_at = now;
+  if (admission.reason == Reason::kWithinPace) {
+    account.paced_to = std::max(account.paced_to + admission.takes, now - kBurstMax);
+  } else {
+    account.is_catching_up = true;
+    account.credit -= std::min(account.credit, kStoredPerAdmitted);
+  }
+  return account;
+}
+
+Account after_delivery(const QueueState& queue, const Delivery& delivery, TimePoint now) {
+  Account account = queue.account;
+  account.delivered_at = now;
+  const bool has_failed = std::exchange(account.last_failure, Code::kOk) != Code::kOk;
+  account.is_stalled = false;
+  account.is_catching_up = (account.is_catching_up || delivery.is_replay || has_failed) &&
+                           unexecuted_work(queue) >= kWorkMax / 2;
+  const Batcher::Limits& limits = queue.waiting_limits;
+  const bool has_excess = delivery.is_replay || account.is_catching_up ||
+                          queue.in_batcher.requests + queue.backlog.requests > limits.capacity ||
+                          queue.in_batcher.bytes + queue.backlog.bytes > limits.bytes_max;
+  const std::uint64_t stored = delivery.amount.requests;
+  account.credit = has_excess ? std::min(account.credit + stored, std::max(kCreditMax, stored)) : 0;
+  account.has_many_failures = delivery.failures * kRequestsPerFailure > stored;
+  account.bytes_after_deferral = bytes_after(delivery, queue);
+  return account;
+}
+
+Account after_failure(Account account, Code why, TimePoint now) {
+  if (std::exchange(account.last_failure, why) == Code::kOk) account.failing_since = now;
+  account.is_stalled |= why == Code::kNoLeader || now - account.failing_since >= kStalledAfter;
+  return account;
+}
+
+}  // namespace rqlite::queue::pacing
