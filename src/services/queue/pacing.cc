@@ -88,12 +88,14 @@ Admission admit(const QueueState& queue, const replica::WriterLoad& writer,
   if (!candidate.fits_spool) return wait(Reason::kSpoolIsFull);
 
   const bool fits = has_capacity(queue, candidate.bytes);
-  const Nanos takes = time_for(queue, candidate.bytes);
-  if (fits && account.paced_to + takes <= now) return {Reason::kWithinPace, takes};
+  // Unused time is lost, unless an older request is saving it up.
+  const TimePoint unused_from = candidate.passes ? TimePoint::min() : now - kBurstMax;
+  const TimePoint paced_to = account.paced_to + time_for(queue, candidate.bytes);
+  if (fits && paced_to <= now) return {Reason::kWithinPace, std::max(paced_to, unused_from)};
   if (!queue.may_spool)
     return fits ? wait(Reason::kBeyondPace) : Admission{Reason::kBeyondCapacity};
   if (is_held_up(queue, writer, now) || account.credit >= kStoredPerAdmitted)
-    return {Reason::kAsExcess};
+    return {Reason::kAsExcess, account.paced_to};
   return wait(fits ? Reason::kBeyondPace : Reason::kBeyondCapacity);
 }
 
@@ -130,9 +132,8 @@ std::optional<Slot> next_batch(const QueueState& queue, const replica::WriterLoa
 Account after_admission(const QueueState& queue, const Admission& admission, TimePoint now) {
   Account account = queue.account;
   if (queue.is_idle) account.delivered_at = now;
-  if (admission.reason == Reason::kWithinPace) {
-    account.paced_to = std::max(account.paced_to + admission.takes, now - kBurstMax);
-  } else {
+  account.paced_to = admission.paced_to;
+  if (admission.reason == Reason::kAsExcess) {
     account.is_catching_up = true;
     account.credit -= std::min(account.credit, kStoredPerAdmitted);
   }

@@ -91,6 +91,7 @@ struct QueueState {
 struct Candidate {
   std::size_t bytes = 0;
   bool fits_spool = true;  // see Spool::has_space()
+  bool passes = false;     // an older request
 };
 
 struct Admission {
@@ -106,7 +107,7 @@ struct Admission {
     kTooLarge,
   };
   Reason reason = Reason::kWithinPace;
-  Nanos takes{0};  // of the pace, if it is admitted
+  TimePoint paced_to = {};  // for the Account, if it is admitted
   // If it waits: when to ask again, unless the state changes before. Nullopt: only then.
   std::optional<TimePoint> ask_at = std::nullopt;
 

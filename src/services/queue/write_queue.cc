@@ -21,6 +21,15 @@ constexpr std::chrono::nanoseconds kExtendAgain = 1s;
 // therefore stored.
 constexpr std::chrono::nanoseconds kConfirmationTimeout = 1s;
 
+// See AdmissionQueue::enter(). A connection has only one request at a time, so it needs no name.
+Bytes sender_of(const Arrival& arrival) {
+  // Resent letters keep their order, whoever their users are.
+  if (arrival.original.number != 0) return "letters";
+  const command::UserView user =
+      command::RequestReader(command::first_request(arrival.encoded)).user();
+  return user.is_limited() ? "user " + Bytes(user.name) : Bytes();
+}
+
 std::optional<TimePoint> due_of(const std::optional<pacing::Slot>& batch) {
   return batch ? std::optional(batch->from) : std::nullopt;
 }
@@ -93,10 +102,10 @@ replica::WriterLoad WriteQueue::writer_load(TimePoint now) const {
   return load;
 }
 
-pacing::Candidate WriteQueue::candidate(std::size_t bytes) const {
+bool WriteQueue::fits_spool(std::size_t bytes) const {
   // A request that is neither spooled nor delivered times out, and each retry would add a copy.
   const bool may_bypass = account_.last_failure == Code::kOk;
-  return {bytes, spool_.has_space(bytes, may_bypass)};
+  return spool_.has_space(bytes, may_bypass);
 }
 
 std::uint64_t WriteQueue::enqueue(AdmissionQueue::Entry& entry, const pacing::QueueState& queue,
@@ -198,7 +207,8 @@ std::uint64_t WriteQueue::push(Arrival arrival) {
     const TimePoint now = clock_.now();
     const pacing::QueueState queue = state(now);
     const replica::WriterLoad writer = writer_load(now);
-    const pacing::Admission admission = pacing::admit(queue, writer, candidate(bytes), now);
+    const pacing::Admission admission =
+        pacing::admit(queue, writer, {bytes, fits_spool(bytes)}, now);
     if (draining_ || stopping_) {
       counts_.refused_stopping++;
       decision = shutting_down();
@@ -216,7 +226,8 @@ std::uint64_t WriteQueue::push(Arrival arrival) {
       counts_.refused_full++;
       decision = queue_is_full();
     } else {
-      admissions_.enter(++tickets_, std::move(entry));
+      Bytes sender = sender_of(entry.arrival);
+      admissions_.enter(++tickets_, std::move(sender), std::move(entry));
       changed_.notify_one();
       return tickets_;
     }
@@ -366,7 +377,8 @@ std::optional<pacing::Admission> WriteQueue::next_admission(const pacing::QueueS
                                                             const replica::WriterLoad& writer,
                                                             TimePoint now) const {
   if (admissions_.empty() || numbers_.exhausted()) return std::nullopt;
-  return pacing::admit(queue, writer, candidate(admissions_.first().arrival.encoded.size()), now);
+  const AdmissionQueue::Next next = admissions_.next();
+  return pacing::admit(queue, writer, {next.bytes, fits_spool(next.bytes), next.passes}, now);
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {
@@ -423,7 +435,7 @@ void WriteQueue::extend_numbers() {
   }
 }
 
-// Refuses requests whose deadline has passed, and queues others in order while there is space.
+// Refuses requests whose deadline has passed, and queues others while there is space.
 void WriteQueue::admit_and_expire() {
   std::vector<std::pair<AdmissionQueue::Entry, Result<std::uint64_t>>> decided;
   {
@@ -438,9 +450,9 @@ void WriteQueue::admit_and_expire() {
       const pacing::QueueState queue = state(now);
       const std::optional<pacing::Admission> admission = next_admission(queue, writer, now);
       if (!admission || !admission->is_now()) break;
-      AdmissionQueue::Entry first = admissions_.take_first();
-      const std::uint64_t number = enqueue(first, queue, *admission, now);
-      decided.emplace_back(std::move(first), number);
+      AdmissionQueue::Entry next = admissions_.take_next();
+      const std::uint64_t number = enqueue(next, queue, *admission, now);
+      decided.emplace_back(std::move(next), number);
     }
   }
   for (const auto& [entry, decision] : decided) entry.arrival.on_decision(decision);

@@ -152,7 +152,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // What pacing.h needs to know.
   [[nodiscard]] pacing::QueueState state(TimePoint now) const REQUIRES(mutex_);
   [[nodiscard]] replica::WriterLoad writer_load(TimePoint now) const REQUIRES(mutex_);
-  [[nodiscard]] pacing::Candidate candidate(std::size_t bytes) const REQUIRES(mutex_);
+  [[nodiscard]] bool fits_spool(std::size_t bytes) const REQUIRES(mutex_);
   // Keeps the leader from committing this request late.
   void await(std::uint64_t number) REQUIRES(mutex_);
   // All requests up to this number are settled.

@@ -110,6 +110,18 @@ TEST_F(PacingRulesTest, ClientsCannotSaveUpForABurst) {
   EXPECT_NEAR(admitted_in_a_second(), 1000, 30);
 }
 
+TEST_F(PacingRulesTest, RequestThatPassesLeavesTheTimeThatAnOlderOneHasSavedUp) {
+  queue_.in_flight.unexecuted_bytes = kMB;
+  queue_.account.paced_to = now_;
+  now_ += 90ms;
+  const Admission small = admit(queue_, writer_, {.bytes = 10'000, .passes = true}, now_);
+  queue_.account = after_admission(queue_, small, now_);
+  now_ += 10ms;
+  EXPECT_FALSE(ask(kMB).is_now());
+  now_ += 2ms;
+  EXPECT_TRUE(ask(kMB).is_now());
+}
+
 TEST_F(PacingRulesTest, HasNoPaceWhileBatchesFail) {
   queue_.in_flight.unexecuted_bytes = 3 * kMB;
   fail(Code::kUnavailable);

@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "queue/queue_fixture.h"
 
@@ -120,11 +122,34 @@ TEST_F(WriteQueueTest, CancelledRequestLetsLaterOnesIn) {
   Sent first = target_.take();
   push(std::string(50, 'b'));
   const std::uint64_t large = push_when_room(std::string(60, 'c'), 40s);
-  queue_->push(told_arrival(told_, "d", clock_.now() + 30s, /*tells_all=*/true));
-  EXPECT_EQ(push("e"), Code::kFull);  // it would fit, but the others came first
+  const std::string fits(35, 'd');  // but is too large to pass
+  queue_->push(told_arrival(told_, fits, clock_.now() + 30s, /*tells_all=*/true));
   expect_quiet_for(30s);
   queue_->stop_waiting(large);
-  EXPECT_THAT(told_.await(1), ElementsAre("d accepted"));
+  EXPECT_THAT(told_.await(1), ElementsAre(fits + " accepted"));
+  first.apply();
+  target_.take().apply();
+}
+
+TEST_F(WriteQueueTest, SmallRequestPassesALargeOneButResentLettersKeepTheirOrder) {
+  WriteQueue::Limits limits = kLimits;
+  limits.waiting.bytes_max = 200;
+  restart(limits);
+  push_and_wait("a");
+  Sent first = target_.take();
+  push(std::string(100, 'b'));
+  const std::string large(150, 'c');
+  std::vector<std::uint64_t> letters;
+  for (const std::string& name : {large, std::string("letter")}) {
+    Arrival letter = told_arrival(told_, name, clock_.now() + 30s, /*tells_all=*/true);
+    letter.original = {1, 1};
+    letters.push_back(queue_->push(std::move(letter)));
+  }
+  queue_->push(told_arrival(told_, "small", clock_.now() + 30s, /*tells_all=*/true));
+  EXPECT_THAT(told_.await(1), ElementsAre("small accepted"));
+  EXPECT_EQ(queue_->report().waiting_for_room, 2u);
+  queue_->stop_waiting(letters[1]);
+  queue_->stop_waiting(letters[0]);
   first.apply();
   target_.take().apply();
 }

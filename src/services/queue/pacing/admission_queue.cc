@@ -4,22 +4,63 @@
 
 namespace rqlite::queue {
 
-void AdmissionQueue::enter(std::uint64_t ticket, Entry guest) {
-  deadlines_.emplace(guest.arrival.deadline, ticket);
-  guests_.emplace(ticket, std::move(guest));
+AdmissionQueue::Rank AdmissionQueue::rank_of(std::uint64_t ticket, const Waiting& waiting) const {
+  if (waiting.sender.empty()) return {waiting.bytes(), ticket};
+  const Sender& sender = named_.at(waiting.sender);
+  return {sender.bulk, *sender.tickets.begin()};
+}
+
+void AdmissionQueue::enter(std::uint64_t ticket, Bytes sender, Entry entry) {
+  deadlines_.emplace(entry.arrival.deadline, ticket);
+  const Waiting& added =
+      waiting_.emplace_hint(waiting_.end(), ticket, Waiting{std::move(sender), std::move(entry)})
+          ->second;
+  if (!added.sender.empty()) {
+    Sender& named = named_[added.sender];
+    if (!named.tickets.empty()) ranks_.erase(rank_of(ticket, added));
+    named.bulk += added.bytes();
+    named.tickets.insert(ticket);
+  }
+  ranks_.insert(rank_of(ticket, added));
 }
 
 std::optional<TimePoint> AdmissionQueue::next_deadline() const {
   return empty() ? std::nullopt : std::optional(deadlines_.begin()->first);
 }
 
-AdmissionQueue::Entry AdmissionQueue::take_first() { return *take(guests_.begin()->first); }
+AdmissionQueue::Next AdmissionQueue::next() const {
+  const auto& [oldest_ticket, oldest] = *waiting_.begin();
+  const auto [bulk, ticket] = *ranks_.begin();
+  if (2 * bulk > rank_of(oldest_ticket, oldest).first) return {oldest_ticket, oldest.bytes()};
+  const std::size_t bytes = waiting_.at(ticket).bytes();
+  // Each leaves as much as it takes, for still smaller ones.
+  const bool passes = passed_bytes_ == 0 || passed_bytes_ + 2 * bytes <= oldest.bytes();
+  return passes ? Next{ticket, bytes, true} : Next{oldest_ticket, oldest.bytes()};
+}
+
+AdmissionQueue::Entry AdmissionQueue::take_next() {
+  const Next chosen = next();
+  if (chosen.passes) passed_bytes_ += chosen.bytes;
+  return *take(chosen.ticket);
+}
 
 std::optional<AdmissionQueue::Entry> AdmissionQueue::take(std::uint64_t ticket) {
-  auto found = guests_.extract(ticket);
+  auto found = waiting_.extract(ticket);
   if (found.empty()) return std::nullopt;
-  deadlines_.erase({found.mapped().arrival.deadline, ticket});
-  return std::move(found.mapped());
+  Waiting& taken = found.mapped();
+  if (empty() || ticket < waiting_.begin()->first) passed_bytes_ = 0;
+  deadlines_.erase({taken.entry.arrival.deadline, ticket});
+  ranks_.erase(rank_of(ticket, taken));
+  if (const auto named = named_.find(taken.sender); named != named_.end()) {
+    named->second.bulk -= taken.bytes();
+    named->second.tickets.erase(ticket);
+    if (named->second.tickets.empty()) {
+      named_.erase(named);
+    } else {
+      ranks_.insert(rank_of(ticket, taken));
+    }
+  }
+  return std::move(taken.entry);
 }
 
 std::vector<AdmissionQueue::Entry> AdmissionQueue::take_late(TimePoint now) {
@@ -31,7 +72,7 @@ std::vector<AdmissionQueue::Entry> AdmissionQueue::take_late(TimePoint now) {
 
 std::vector<AdmissionQueue::Entry> AdmissionQueue::take_all() {
   std::vector<Entry> all;
-  while (!empty()) all.push_back(take_first());
+  while (!empty()) all.push_back(*take(waiting_.begin()->first));
   return all;
 }
 

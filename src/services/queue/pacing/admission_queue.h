@@ -8,13 +8,24 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "services/queue/request.h"
 
 namespace rqlite::queue {
 
-// Requests that wait for space in a full queue, each until its client's deadline, first come, first
-// served. Not thread-safe.
+// Holds the requests that wait for admission, each until its client's deadline, and says which one
+// is next.
+//
+// That is the oldest request, unless another sender's may pass it. A sender's *bulk* is the size of
+// all its waiting requests. The sender with the least bulk passes if it has at most half the bulk
+// of the oldest request's sender. So a small sender does not wait behind large ones.
+//
+// Those that pass a request are together smaller than it, apart from the first. So large requests
+// keep about half of the queue's rate, however many small senders there are. The requests of one
+// sender keep their order.
+//
+// Not thread-safe.
 class AdmissionQueue {
  public:
   struct Entry {
@@ -22,24 +33,49 @@ class AdmissionQueue {
     std::size_t statements = 0;
   };
 
-  // Tickets must increase.
-  void enter(std::uint64_t ticket, Entry guest);
+  // Tickets must increase. A request with an empty `sender` is a sender of its own.
+  void enter(std::uint64_t ticket, Bytes sender, Entry entry);
 
-  [[nodiscard]] std::size_t size() const { return guests_.size(); }
-  [[nodiscard]] bool empty() const { return guests_.empty(); }
+  [[nodiscard]] std::size_t size() const { return waiting_.size(); }
+  [[nodiscard]] bool empty() const { return waiting_.empty(); }
   [[nodiscard]] std::optional<TimePoint> next_deadline() const;
+
+  struct Next {
+    std::uint64_t ticket = 0;
+    std::size_t bytes = 0;
+    bool passes = false;  // an older request
+  };
   // Precondition: not empty.
-  [[nodiscard]] const Entry& first() const { return guests_.begin()->second; }
+  [[nodiscard]] Next next() const;
 
   // These remove and return entries.
-  Entry take_first();  // Precondition: not empty
+  Entry take_next();  // Precondition: not empty
   std::optional<Entry> take(std::uint64_t ticket);
   std::vector<Entry> take_late(TimePoint now);
   std::vector<Entry> take_all();
 
  private:
-  std::map<std::uint64_t, Entry> guests_;                    // by ticket
+  struct Waiting {
+    Bytes sender;
+    Entry entry;
+
+    [[nodiscard]] std::size_t bytes() const { return entry.arrival.encoded.size(); }
+  };
+  struct Sender {
+    std::size_t bulk = 0;
+    std::set<std::uint64_t> tickets;  // not empty
+  };
+  // A sender's bulk, and the ticket of its first request.
+  using Rank = std::pair<std::size_t, std::uint64_t>;
+
+  // That of the sender of this request.
+  [[nodiscard]] Rank rank_of(std::uint64_t ticket, const Waiting& waiting) const;
+
+  std::map<std::uint64_t, Waiting> waiting_;                 // by ticket
   std::set<std::pair<TimePoint, std::uint64_t>> deadlines_;  // with the tickets
+  std::map<Bytes, Sender> named_;
+  std::set<Rank> ranks_;          // one for each sender
+  std::size_t passed_bytes_ = 0;  // since the oldest request has become that
 };
 
 }  // namespace rqlite::queue
