@@ -49,9 +49,19 @@ Nanos time_for(const QueueState& queue, std::size_t bytes) {
   return time_of(static_cast<double>(bytes) * queue.seconds_per_byte * fill * fill);
 }
 
-bool is_held_up(const QueueState& queue, const replica::WriterLoad& writer, TimePoint now) {
-  return queue.account.is_stalled ||
-         (writer.is_busy_with_other_writes && now - queue.account.delivered_at >= kHeldUpAfter);
+enum class Stall : std::uint8_t {
+  kNone,
+  kOverload,  // a queued statement runs for long, or the leader does not answer in time
+  kOutage,    // the leader takes no batches, or its writer does other work
+};
+
+Stall stall_of(const Account& account, const replica::WriterLoad& writer, TimePoint now) {
+  if (account.is_stalled)
+    return account.last_failure == Code::kUnknown ? Stall::kOverload : Stall::kOutage;
+  if (writer.runs_long_batch) return Stall::kOverload;
+  const bool is_held_up =
+      writer.is_busy_with_other_writes && now - account.delivered_at >= kHeldUpAfter;
+  return is_held_up ? Stall::kOutage : Stall::kNone;
 }
 
 // Linearizable reads and the writes of other nodes wait for all that is in the log.
@@ -90,12 +100,18 @@ Admission admit(const QueueState& queue, const replica::WriterLoad& writer,
   const bool fits = has_capacity(queue, candidate.bytes);
   // Unused time is lost, unless an older request is saving it up.
   const TimePoint unused_from = candidate.passes ? TimePoint::min() : now - kBurstMax;
-  const TimePoint paced_to = account.paced_to + time_for(queue, candidate.bytes);
-  if (fits && paced_to <= now) return {Reason::kWithinPace, std::max(paced_to, unused_from)};
+  const auto is_paid = [&](Nanos time) { return account.paced_to + time <= now; };
+  const auto pay = [&](Nanos time) { return std::max(account.paced_to + time, unused_from); };
+  if (const Nanos time = time_for(queue, candidate.bytes); fits && is_paid(time))
+    return {Reason::kWithinPace, pay(time)};
   if (!queue.may_spool)
     return fits ? wait(Reason::kBeyondPace) : Admission{Reason::kBeyondCapacity};
-  if (is_held_up(queue, writer, now) || account.credit >= kStoredPerAdmitted)
+
+  const Stall stall = stall_of(account, writer, now);
+  if (stall == Stall::kOutage || account.credit >= kStoredPerAdmitted)
     return {Reason::kAsExcess, account.paced_to};
+  const Nanos usual = time_of(static_cast<double>(candidate.bytes) * queue.usual_seconds_per_byte);
+  if (stall == Stall::kOverload && is_paid(usual)) return {Reason::kAsExcess, pay(usual)};
   return wait(fits ? Reason::kBeyondPace : Reason::kBeyondCapacity);
 }
 

@@ -21,7 +21,8 @@
 // evenly.
 //
 // Stalls. While batches fail, or wait for other writes, the queue exceeds its pace and its
-// capacity, and the backlog waits in the spool. Afterwards it admits one request for every two that
+// capacity, and the backlog waits in the spool. If the cause may be the queues' own load, it admits
+// only as fast as the writer usually executes. Afterwards it admits one request for every two that
 // are stored, until the excess is gone.
 //
 // Extra batches. A writer that commits late (replica/apply/late_commit.h) answers only about once a
@@ -77,8 +78,10 @@ struct QueueState {
   Amount in_batcher = {};
   Pipeline::InFlight in_flight = {};
 
-  bool may_spool = false;       // a backlog would be on disk
-  double seconds_per_byte = 0;  // see ExecutionCost
+  bool may_spool = false;  // a backlog would be on disk
+  // See ExecutionCost.
+  double seconds_per_byte = 0;
+  double usual_seconds_per_byte = 0;
 
   bool may_send = true;    // false during a replay, and while dead letters cannot be written
   bool is_urgent = false;  // a client waits for space, or for accepted requests

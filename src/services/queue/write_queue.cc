@@ -86,6 +86,7 @@ pacing::QueueState WriteQueue::state(TimePoint now) const {
           .in_flight = pipeline_.in_flight(),
           .may_spool = spool_.is_enabled() && !spool_.has_unwritten(),
           .seconds_per_byte = cost_.seconds_per_byte(now),
+          .usual_seconds_per_byte = cost_.usual_seconds_per_byte(),
           // The first batch of this start ends all earlier streams.
           .may_send = replay_.is_done && !waits_for_dead_letters(),
           .is_urgent = !admissions_.empty() || is_flushing(),

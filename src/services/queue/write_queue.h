@@ -192,6 +192,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void answer_applied_here() EXCLUDES(mutex_);
   void on_failed(std::uint64_t first, const Status& why) EXCLUDES(mutex_);
   void on_stream_begins(std::size_t bytes) override EXCLUDES(mutex_);
+  void on_stream_ends(std::size_t bytes) override EXCLUDES(mutex_);
   bool on_stream_executed(std::uint64_t epoch, std::uint64_t last, raft::Index index,
                           bool is_proposer) override EXCLUDES(mutex_);
   void on_stream_applied(std::uint64_t epoch, std::uint64_t first, raft::Index index,

@@ -131,11 +131,15 @@ void WriteQueue::on_stream_begins(std::size_t bytes) {
   cost_.begin(bytes, clock_.now());
 }
 
+void WriteQueue::on_stream_ends(std::size_t bytes) {
+  MutexLock lock(mutex_);
+  cost_.end(bytes, clock_.now());
+}
+
 bool WriteQueue::on_stream_executed(std::uint64_t epoch, std::uint64_t last, raft::Index index,
                                     bool is_proposer) {
   MutexLock lock(mutex_);
   const TimePoint now = clock_.now();
-  cost_.end(now);
   executed_index_ = index;
   // The replay of an earlier start sends one batch at a time. But until its first one is done, such
   // entries come from the log of a restart, which late commits make quick.

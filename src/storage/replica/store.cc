@@ -33,8 +33,9 @@ void Store::listen(BatchListener* listener) {
 
 WriterLoad Store::writer_load(TimePoint now) const {
   Machine& machine = *parts_->machine_;
-  return {machine.writer_time().is_busy_with_other_writes(now),
-          machine.space().in_flight_bytes_max()};
+  WriterLoad load = machine.writer_time().load(now);
+  load.in_flight_bytes_max = machine.space().in_flight_bytes_max();
+  return load;
 }
 
 Nanos Store::time_of_batches() const { return parts_->machine_->writer_time().of_batches(); }

@@ -75,6 +75,9 @@ class BatchListener {
   virtual ~BatchListener() = default;
   // The writer begins to execute an entry of this size.
   virtual void on_stream_begins(std::size_t /*bytes*/) {}
+  // It has stopped, and so many of those bytes have taken effect. None have after a first attempt
+  // that was in vain, or after the run of an open entry, which begins again when it is kept.
+  virtual void on_stream_ends(std::size_t /*bytes*/) {}
   // It has executed that entry's requests up to `last`, and may commit them late. Returns whether
   // the queue waits for that commit. `is_proposer`: this node has proposed the entry as the leader.
   virtual bool on_stream_executed(std::uint64_t /*epoch*/, std::uint64_t /*last*/, raft::Index,
@@ -104,6 +107,7 @@ struct WriteOptions {
 struct WriterLoad {
   // Batches that take long wait for writes that are not queued. See WriterTime.
   bool is_busy_with_other_writes = false;
+  bool runs_long_batch = false;         // one statement of any node's queue has run for a second
   std::size_t in_flight_bytes_max = 0;  // see SpacePolicy::in_flight_bytes_max()
 };
 

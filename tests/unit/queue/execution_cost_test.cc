@@ -18,7 +18,7 @@ class ExecutionCostTest : public ::testing::Test {
   void run(int batches, std::size_t bytes, Nanos takes) {
     for (int i = 0; i < batches; i++) {
       cost_.begin(bytes, now_);
-      cost_.end(now_ += takes);
+      cost_.end(bytes, now_ += takes);
     }
   }
   double microseconds() { return cost_.seconds_per_byte(now_) * 1e6; }
@@ -37,6 +37,16 @@ TEST_F(ExecutionCostTest, SlowBatchCountsWhileItRuns) {
   EXPECT_NEAR(microseconds(), 1, 0.01);
   now_ += 500ms;
   EXPECT_GT(microseconds(), 5);
+}
+
+TEST_F(ExecutionCostTest, RunsWithoutEffectCountForTheBytesThatTakeEffectNext) {
+  for (const Nanos takes : {500ms, 4500ms}) {
+    cost_.begin(1000, now_);
+    cost_.end(0, now_ += takes);
+  }
+  EXPECT_NEAR(microseconds(), 1, 0.01);
+  run(1, 1000, 0s);
+  EXPECT_NEAR(microseconds(), 5000, 1);
 }
 
 TEST_F(ExecutionCostTest, QuickBatchesSoonOutweighAVeryLongOne) {

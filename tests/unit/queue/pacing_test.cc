@@ -59,7 +59,8 @@ class PacingRulesTest : public ::testing::Test {
                     .in_flight_limits = {.batches = 3, .bytes = 30'000, .statements = 100},
                     .account = {.delivered_at = now_},
                     .may_spool = true,
-                    .seconds_per_byte = 1e-7};
+                    .seconds_per_byte = 1e-7,
+                    .usual_seconds_per_byte = 1e-7};
   replica::WriterLoad writer_;
 };
 
@@ -155,6 +156,23 @@ TEST_F(PacingRulesTest, DoesNotGrowBecauseItsOwnBatchesAreSlow) {
   fill();
   now_ += 1h;
   EXPECT_FALSE(ask().is_now());
+}
+
+TEST_F(PacingRulesTest, GrowsAtTheUsualRateOfTheWriterBehindALongBatch) {
+  fill();
+  queue_.seconds_per_byte = 1;
+  writer_.runs_long_batch = true;
+  EXPECT_NEAR(admitted_in_a_second(), 1000, 30);
+}
+
+TEST_F(PacingRulesTest, GrowsAtThatRateWhileTheLeaderDoesNotAnswer) {
+  fill();
+  fail(Code::kUnknown);
+  now_ += 5s;
+  fail(Code::kUnknown);
+  EXPECT_NEAR(admitted_in_a_second(), 1000, 30);
+  fail(Code::kNoLeader);
+  EXPECT_GT(accept_all(10'000), 10'000);
 }
 
 TEST_F(PacingRulesTest, IdleTimeIsNoStall) {

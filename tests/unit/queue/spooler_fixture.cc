@@ -20,6 +20,7 @@ bool ModelCluster::execute(std::size_t position, const std::function<void()>& me
   const std::size_t requests = names_in(packets[position].batch).size();
   listener_->on_stream_begins(packets[position].batch.size());
   meanwhile();
+  listener_->on_stream_ends(packets[position].batch.size());
   return listener_->on_stream_executed(place.epoch, place.first + requests - 1, index_.next(),
                                        leads);
 }

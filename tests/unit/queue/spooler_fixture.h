@@ -25,7 +25,7 @@ class ModelCluster final : public replica::BatchSink {
   raft::RaftId raft_id() override { return self; }
   std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
   replica::WriterLoad writer_load(TimePoint) override {
-    return {runs_long_write, bytes_with_extra};
+    return {.is_busy_with_other_writes = runs_long_write, .in_flight_bytes_max = bytes_with_extra};
   }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;

@@ -123,7 +123,7 @@ TEST_F(OpenRoundTest, CountsAsWorkOfTheQueuesAfterALongWrite) {
   time.turn_to(WriterTime::Work::kBatch, member_.clock().now());
   pass_on(batch("INSERT INTO t VALUES(2, 2)"));
   work();
-  EXPECT_FALSE(time.is_busy_with_other_writes(member_.clock().now()));
+  EXPECT_FALSE(time.load(member_.clock().now()).is_busy_with_other_writes);
 }
 
 TEST_F(OpenRoundTest, EndsForAPlainWrite) {

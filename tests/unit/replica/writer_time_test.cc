@@ -14,7 +14,7 @@ class WriterTimeTest : public ::testing::Test {
   // Returns whether the writer is busy with other writes at the end of that time.
   bool spend(WriterTime::Work work, Nanos time) {
     time_.turn_to(work, now_);
-    return time_.is_busy_with_other_writes(now_ += time);
+    return time_.load(now_ += time).is_busy_with_other_writes;
   }
 
   TimePoint now_;
@@ -30,6 +30,18 @@ TEST_F(WriterTimeTest, LongWriteCountsWhileItRunsWhateverCameBefore) {
 TEST_F(WriterTimeTest, SlowBatchNeverCounts) {
   spend(kOther, 1h);
   EXPECT_FALSE(spend(kBatch, 1ms));
+}
+
+TEST_F(WriterTimeTest, LongStatementOfAQueueCountsOnlyAsThat) {
+  spend(kBatch, 1min);
+  EXPECT_FALSE(time_.load(now_).runs_long_batch);
+  EXPECT_FALSE(spend(kOpenBatch, 999ms));
+  EXPECT_FALSE(time_.load(now_).runs_long_batch);
+  now_ += 1min + 1ms;
+  EXPECT_TRUE(time_.load(now_).runs_long_batch);
+  EXPECT_FALSE(spend(kNone, 1s));
+  EXPECT_FALSE(time_.load(now_).runs_long_batch);
+  EXPECT_EQ(time_.of_batches(), 2min + 1s);
 }
 
 TEST_F(WriterTimeTest, PauseCountsForTheWritesBeforeIt) {

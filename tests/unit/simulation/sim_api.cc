@@ -138,15 +138,16 @@ raft::RaftId SimApi::raft_id() { return node_.id(); }
 std::uint32_t SimApi::cluster_level() { return queue_ ? node_.database().view().level() : level_; }
 
 replica::WriterLoad SimApi::writer_load(TimePoint now) {
-  // No write takes simulated time, so the queue is told so in one second of four. Other writes that
-  // hold its batches up count as a fault. Without faults, they only run beside a queue that
-  // delivers.
+  // No write takes simulated time, so the queue is told of a long one in one second of four. One
+  // that holds its batches up counts as a fault. Without faults, other writes only run beside a
+  // queue that delivers.
   constexpr std::uint64_t kRecentMs = 50;
   const bool is_busy = world_.waits.is_fault_free() ? world_.now_ms < delivered_ms_ + kRecentMs
                                                     : world_.now_ms / 1000 % 4 == 0;
   // The queue sends extra batches in two seconds of three.
   const auto seconds = now.time_since_epoch() / std::chrono::seconds(1);
-  return {is_busy, static_cast<std::size_t>(seconds % 3) * 2000};
+  const bool is_batch = !world_.waits.is_fault_free() && seconds % 8 < 4;
+  return {is_busy && !is_batch, is_busy && is_batch, static_cast<std::size_t>(seconds % 3) * 2000};
 }
 
 void SimApi::close() {

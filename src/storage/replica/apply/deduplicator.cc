@@ -75,10 +75,24 @@ void Deduplicator::begins(const raft::Committed& entry, const Ticket& ticket) {
 bool Deduplicator::has_run(const raft::Committed& entry, const Ticket& ticket, const Work& work) {
   if (!is_own_batch(ticket)) return false;
   const std::uint64_t last = ticket.place->first + work.results.size() - 1;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < work.results.size(); i++) bytes += work.command.requests[i].size();
   MutexLock lock(mutex_);
-  return listener_ != nullptr &&
-         listener_->on_stream_executed(ticket.place->epoch, last, entry.index,
+  if (listener_ == nullptr) return false;
+  listener_->on_stream_ends(bytes);
+  return listener_->on_stream_executed(ticket.place->epoch, last, entry.index,
                                        entry.proposal != nullptr);
+}
+
+void Deduplicator::begins_ahead(const raft::Committed& entry,
+                                const std::optional<command::StreamPlace>& place) {
+  MutexLock lock(mutex_);
+  if (is_own(place) && listener_ != nullptr) listener_->on_stream_begins(entry.payload().size());
+}
+
+void Deduplicator::has_run_ahead(const std::optional<command::StreamPlace>& place) {
+  MutexLock lock(mutex_);
+  if (is_own(place) && listener_ != nullptr) listener_->on_stream_ends(0);
 }
 
 void Deduplicator::record(const raft::Committed& entry, Ticket& ticket, const Work& work) {

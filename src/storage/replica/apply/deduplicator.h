@@ -55,6 +55,10 @@ class Deduplicator {
   void begins(const raft::Committed& entry, const Ticket& ticket) EXCLUDES(mutex_);
   bool has_run(const raft::Committed& entry, const Ticket& ticket, const Work& work)
       EXCLUDES(mutex_);
+  // The same for the run of an open entry, which comes before admit().
+  void begins_ahead(const raft::Committed& entry, const std::optional<command::StreamPlace>& place)
+      EXCLUDES(mutex_);
+  void has_run_ahead(const std::optional<command::StreamPlace>& place) EXCLUDES(mutex_);
   // Keeps the entry's outcome for its repetitions.
   void record(const raft::Committed& entry, Ticket& ticket, const Work& work);
   // Passes the outcome to whoever waits for it. Takes the results out of `work`.
@@ -74,9 +78,11 @@ class Deduplicator {
   [[nodiscard]] bool has_applied(BytesView request) const;
 
  private:
+  [[nodiscard]] bool is_own(const std::optional<command::StreamPlace>& place) const {
+    return place && raft::RaftId(place->member) == self_;
+  }
   [[nodiscard]] bool is_own_batch(const Ticket& ticket) const {
-    return ticket.place && raft::RaftId(ticket.place->member) == self_ &&
-           ticket.queued == dedup::QueueSessions::Admission::kNew;
+    return is_own(ticket.place) && ticket.queued == dedup::QueueSessions::Admission::kNew;
   }
   void admit_queued(command::Command& command, raft::Index index, Ticket& ticket);
   void record_forwarded(const raft::Committed& entry, Ticket& ticket, const Work& work);

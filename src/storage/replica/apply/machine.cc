@@ -111,19 +111,16 @@ Status Machine::run_ahead(const std::function<bool()>& must_stop) {
   Result<execution::RunAhead> run = execution::RunAhead();
   if (deduplicator_.may_admit(**command)) {
     const TimePoint began = writer_.clock().now();
-    // Senders of slow writes must be slowed down. Only a very slow one counts as maintenance.
-    constexpr std::chrono::milliseconds kMaintenanceFrom{250};
-    bool is_batch = (*command)->place.has_value();
-    writer_time_.turn_to(is_batch ? WriterTime::Work::kBatch : WriterTime::Work::kOther, began);
+    using enum WriterTime::Work;
+    const std::optional<command::StreamPlace>& place = (*command)->place;
+    writer_time_.turn_to(place ? kOpenBatch : kOther, began);
+    deduplicator_.begins_ahead(entry, place);
     open_->wal_bytes_before = snapshotter_.wal_bytes_now();
     open_->commits_before = writer_.commits();
     run = groups_.run_ahead(**command, wants_effects(), [&] {
-      if (is_batch && writer_.clock().now() >= began + kMaintenanceFrom) {
-        is_batch = false;
-        writer_time_.turn_to(WriterTime::Work::kOther, writer_.clock().now());
-      }
       return must_stop() || (leader != nullptr && !leader->goes_on());
     });
+    deduplicator_.has_run_ahead(place);
     open_->took = writer_.clock().now() - began;
   }
   if (!run.ok()) return settle({Code::kFailed, name_of_entry(entry) + ": " + run.error().text()});

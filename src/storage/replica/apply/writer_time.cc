@@ -9,6 +9,13 @@ namespace {
 constexpr std::chrono::milliseconds kBusyFromLead{250};
 // After so much work of the queues, the longest write is forgotten.
 constexpr std::chrono::seconds kLeadMax{2};
+// Senders wait for a shorter statement. If many like it came, the queue would admit them all at the
+// rate of the quick ones before.
+constexpr std::chrono::seconds kLongBatchFrom{1};
+
+bool is_batch(WriterTime::Work work) {
+  return work == WriterTime::Work::kBatch || work == WriterTime::Work::kOpenBatch;
+}
 
 }  // namespace
 
@@ -21,7 +28,7 @@ Nanos WriterTime::lead_of_others(TimePoint now) const {
 void WriterTime::turn_to(Work work, TimePoint now) {
   MutexLock lock(mutex_);
   lead_ = lead_of_others(now);
-  if (work_ == Work::kBatch) of_batches_ += now - since_;
+  if (is_batch(work_)) of_batches_ += now - since_;
   work_ = work;
   since_ = now;
 }
@@ -31,9 +38,10 @@ Nanos WriterTime::of_batches() {
   return of_batches_;
 }
 
-bool WriterTime::is_busy_with_other_writes(TimePoint now) {
+WriterLoad WriterTime::load(TimePoint now) {
   MutexLock lock(mutex_);
-  return work_ != Work::kBatch && lead_of_others(now) >= kBusyFromLead;
+  return {.is_busy_with_other_writes = !is_batch(work_) && lead_of_others(now) >= kBusyFromLead,
+          .runs_long_batch = work_ == Work::kOpenBatch && now - since_ >= kLongBatchFrom};
 }
 
 }  // namespace rqlite::replica

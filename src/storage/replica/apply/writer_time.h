@@ -4,6 +4,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "storage/replica/write.h"
 
 namespace rqlite::replica {
 
@@ -16,11 +17,17 @@ namespace rqlite::replica {
 // Has no clock: the caller passes the time. Thread-safe.
 class WriterTime {
  public:
-  enum class Work : std::uint8_t { kNone, kBatch, kOther };
+  enum class Work : std::uint8_t {
+    kNone,
+    kBatch,
+    kOpenBatch,  // the run of an open entry with a queue's request
+    kOther,
+  };
 
   // The writer does `work` from now on.
   void turn_to(Work work, TimePoint now) EXCLUDES(mutex_);
-  [[nodiscard]] bool is_busy_with_other_writes(TimePoint now) EXCLUDES(mutex_);
+  // Without WriterLoad::in_flight_bytes_max.
+  [[nodiscard]] WriterLoad load(TimePoint now) EXCLUDES(mutex_);
 
   // All the time that it has spent on batches that have ended.
   [[nodiscard]] Nanos of_batches() EXCLUDES(mutex_);
