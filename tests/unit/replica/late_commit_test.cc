@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 TEST(LateCommitTest, RoundWaitsByItsPagesWithinAllLimits) {
   const TimePoint began(1h);
   const auto round = [began](int pages, Nanos busy_for) {
-    return LateCommit::Round{began, began + busy_for, {pages, 40'000}};
+    return LateCommit::Round{began, began + busy_for, {}, {pages, 40'000}};
   };
   const LateCommit rule;
   EXPECT_EQ(rule.due(round(63, 0s)), TimePoint::min());
@@ -30,6 +30,9 @@ TEST(LateCommitTest, RoundWaitsByItsPagesWithinAllLimits) {
   EXPECT_EQ(rule.due(round(5000, 50ms)), began + 150ms);
   EXPECT_EQ(rule.due(round(30'000, 990ms)), began + 1s);
   EXPECT_EQ(rule.due(round(30'001, 0s)), TimePoint::min());
+  LateCommit::Round moderate = round(5000, 50ms);
+  moderate.idled = 40ms;
+  EXPECT_EQ(rule.due(moderate), began + 110ms);
   LateCommit::Round failing = round(200, 0s);
   failing.result_bytes = 100'000;
   EXPECT_EQ(rule.due(failing), TimePoint::min());
@@ -104,6 +107,18 @@ TEST_F(OpenRoundTest, NothingCountsAsAppliedBeforeTheOneCommit) {
   EXPECT_NE(member_.dump(), empty_);
   EXPECT_TRUE(applied() == 4 && told_.size() == 2 && reported_ == raft::Index(4));
   EXPECT_EQ(member_.writer().commits(), commits + 1);
+}
+
+TEST_F(OpenRoundTest, EndsOnceItsPausesAddUp) {
+  pass_on(batch("INSERT INTO t VALUES(2, zeroblob(8000000))"));  // by its pages, it may take 0.2 s
+  work();
+  for (int pauses = 1; pauses <= 4; pauses++) {
+    EXPECT_EQ(applied(), 2U) << pauses;
+    member_.clock().advance(30ms);
+    pass_on(batch("UPDATE t SET n = n + 10 WHERE n = 0"));
+    work();
+  }
+  EXPECT_GE(applied(), 7U);
 }
 
 TEST_F(OpenRoundTest, LoneBatchCommitsAtOnce) {

@@ -14,7 +14,10 @@ namespace rqlite::replica {
 // The log is the durable record, and a commit only makes rows visible. A row with a random key
 // changes a page of its own in each index, and each commit writes that page again. So rows get
 // cheaper with every other row that shares their commit: four times, from 128 rows to 20,000.
-// Appended rows and light loads change few pages, and commit at once. No result depends on it.
+// Appended rows and light loads change few pages, and commit at once.
+//
+// Readers pay for that, so a round ends when it has left the writer idle for `idle_max` in all. It
+// lasts for a second only under a load that saturates the writer. No result depends on it.
 struct LateCommit {
   int pages_min = 64;
   Nanos for_each_page = std::chrono::microseconds(100);
@@ -27,6 +30,7 @@ struct LateCommit {
   struct Round {
     TimePoint began;
     TimePoint idle_since;
+    Nanos idled{0};  // before that
     sqlite::Connection::DirtyPages pages;
     std::uint64_t result_bytes = 0;  // of errors and returned rows
     bool has_memory = true;          // for another batch
@@ -41,7 +45,7 @@ struct LateCommit {
       return TimePoint::min();
     }
     return std::min(round.began + std::min(round.pages.count * for_each_page, at_most),
-                    round.idle_since + idle_max);
+                    round.idle_since + (idle_max - round.idled));
   }
 };
 

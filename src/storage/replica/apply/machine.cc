@@ -79,6 +79,10 @@ Status Machine::apply(std::vector<raft::Committed> entries, bool may_wait) {
       phase_ == Phase::kLateRound ? round_.entries.back().index : open_entry().value_or(now_.index);
   CHECK(!entries.empty() && entries.front().index == last.next());
   std::ranges::move(entries, std::back_inserter(todo_));
+  if (phase_ == Phase::kLateRound) {
+    const TimePoint now = writer_.clock().now();
+    round_.idled += now - std::exchange(round_.idle_since, now);
+  }
   return settle(run_rounds(may_wait));
 }
 
@@ -165,7 +169,7 @@ Status Machine::begin_round() {
   // A lone batch would wait for a successor that does not come.
   round_.may_be_late = todo_.size() > 1 || round_.began - round_.idle_since <=
                                                round_.took + options_.late_commit.idle_max;
-  round_.took = {};
+  round_.took = round_.idled = {};
   round_.has_waited = false;
   std::vector<Work> work;
   work.reserve(todo_.size());
@@ -207,7 +211,7 @@ TimePoint Machine::commit_due() {
   constexpr std::size_t kStatementBytes = 256;
   const std::size_t memory = 2 * round_.bytes + kStatementBytes * round_.statements;
   const std::size_t memory_max = std::max(space_.in_flight_bytes_max(), 4 * kRoundEndsAtBytes);
-  return options_.late_commit.due({round_.began, round_.idle_since,
+  return options_.late_commit.due({round_.began, round_.idle_since, round_.idled,
                                    writer_.connection().dirty_pages(), groups_.result_bytes(),
                                    memory < memory_max});
 }

@@ -182,6 +182,7 @@ class Machine {
     Nanos took{0};            // without the time that it has waited
     bool is_running = false;  // its last entry
     TimePoint idle_since;
+    Nanos idled{0};            // between its entries
     bool may_be_late = false;  // it has only batches, for which no queue waits
     bool has_waited = false;
     WallTime appended_at{};  // of the last command, which may be that of an earlier round
