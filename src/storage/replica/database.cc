@@ -29,8 +29,8 @@ class Database::LogForReads final : public Reads::Log {
   void put_barrier(std::unique_ptr<WriteCallback> callback) override {
     database_.write({}, std::move(callback));
   }
-  bool lags_by_more_than(std::chrono::nanoseconds age) override {
-    return parts_.staleness.exceeds(age, parts_.applied.readable(), parts_.clock.now());
+  bool lags_by_more_than(Nanos age, raft::Index index) override {
+    return parts_.staleness.exceeds(age, index, parts_.clock.now());
   }
   raft::Term applied_term() override { return parts_.machine.now().term; }
 

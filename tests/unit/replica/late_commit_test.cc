@@ -148,6 +148,7 @@ TEST_F(OpenRoundTest, EndsForAPlainWrite) {
 }
 
 TEST_F(OpenRoundTest, EndsOnlyForAReadOfItsOwnEntries) {
+  EXPECT_EQ(member_.applied().executed(), raft::Index(3));
   const TimePoint deadline = member_.clock().now() + 1h;
   member_.applied().when(raft::Index(4), deadline, [](const Status&) {});
   member_.applied().when(raft::Index(3), TimePoint::max(), [](const Status&) {});  // a live query

@@ -112,7 +112,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
 
   void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
   void put_barrier(std::unique_ptr<replica::WriteCallback> callback) override;
-  bool lags_by_more_than(std::chrono::nanoseconds) override { return false; }
+  bool lags_by_more_than(Nanos, raft::Index) override { return false; }
   raft::Term applied_term() override { return {}; }
 
   const raft::RaftId id_;

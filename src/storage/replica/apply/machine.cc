@@ -197,6 +197,7 @@ void Machine::end_entry() {
   if (deduplicator_.has_run(round_.entries.back(), round_.admissions.back().ticket, work))
     round_.may_be_late = false;
   if (round_.admissions.back().ticket.place) round_.idle_since = writer_.clock().now();
+  if (round_.may_be_late) applied_.note_executed(round_.entries.back().index);
 }
 
 bool Machine::is_round_full() {

@@ -53,6 +53,11 @@ void AppliedIndex::note_open(raft::Index index) {
   for (const auto& [at, done] : take(reads_there)) done({});
 }
 
+void AppliedIndex::note_executed(raft::Index index) {
+  MutexLock lock(mutex_);
+  executed_ = index;
+}
+
 void AppliedIndex::advance(raft::Index index) {
   std::vector<Callback> reached;
   {
@@ -116,6 +121,11 @@ raft::Index AppliedIndex::value() {
 raft::Index AppliedIndex::readable() {
   MutexLock lock(mutex_);
   return std::max(value_, open_);
+}
+
+raft::Index AppliedIndex::executed() {
+  MutexLock lock(mutex_);
+  return std::max(value_, executed_);
 }
 
 bool AppliedIndex::anybody_waits(raft::Index index) {

@@ -35,6 +35,8 @@ class AppliedIndex {
 
   // The entry after the applied ones is open.
   void note_open(raft::Index index) EXCLUDES(mutex_);
+  // The entries up to `index` have run, and wait only for a late commit.
+  void note_executed(raft::Index index) EXCLUDES(mutex_);
   void advance(raft::Index index) EXCLUDES(mutex_);
   // Fails the waiters whose deadline is `now` or earlier.
   void expire(TimePoint now) EXCLUDES(mutex_);
@@ -45,6 +47,8 @@ class AppliedIndex {
   [[nodiscard]] raft::Index value() EXCLUDES(mutex_);
   // The highest index for which when_readable() does not wait.
   [[nodiscard]] raft::Index readable() EXCLUDES(mutex_);
+  // The highest index that is applied, or is only waiting for a late commit.
+  [[nodiscard]] raft::Index executed() EXCLUDES(mutex_);
   // Whether a caller with a deadline waits for an index up to `index`.
   [[nodiscard]] bool anybody_waits(raft::Index index = raft::Index(UINT64_MAX)) EXCLUDES(mutex_);
 
@@ -64,6 +68,7 @@ class AppliedIndex {
   Mutex mutex_;
   raft::Index value_ GUARDED_BY(mutex_);
   raft::Index open_ GUARDED_BY(mutex_);  // the last one
+  raft::Index executed_ GUARDED_BY(mutex_);
   Status closed_ GUARDED_BY(mutex_);
   bool is_stopping_ GUARDED_BY(mutex_) = false;
   std::multimap<raft::Index, Waiter> waiters_ GUARDED_BY(mutex_);

@@ -12,6 +12,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// Only a full disk, or a long write in the same round, holds a commit up for so long.
+constexpr auto kLateCommitTimeout = 2s;
+
 // A read that waits for the leader's confirmation, then for its index.
 class ConfirmedRead final : public raft::Read {
  public:
@@ -34,7 +37,7 @@ void Reads::query(execution::Query query, std::unique_ptr<execution::QuerySink> 
   switch (query.level) {
     case execution::Level::kNone:
       if (query.freshness != 0s && !is_fresh(query.freshness, query.freshness_is_strict)) {
-        return sink->finished({Code::kUnavailable, "stale read"}, {});
+        return after_late_commit(std::move(query), std::move(sink));
       }
       return run_inline(std::move(query), std::move(sink), {});
     case execution::Level::kWeak: {
@@ -49,6 +52,20 @@ void Reads::query(execution::Query query, std::unique_ptr<execution::QuerySink> 
     case execution::Level::kStrong:
       return strong(std::move(query), std::move(sink));
   }
+}
+
+void Reads::after_late_commit(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
+  const Status stale(Code::kUnavailable, "stale read");
+  const raft::Index executed = applied_.executed();
+  if (!view_.in_contact_within(query.freshness) ||
+      log_.lags_by_more_than(query.freshness, executed))
+    return sink->finished(stale, {});
+  // A waiting read ends the late round.
+  const TimePoint deadline = later(clock_.now(), kLateCommitTimeout);
+  const Waiting read = std::make_shared<Waiting::element_type>(std::move(query), std::move(sink));
+  applied_.when(executed, deadline, [this, read, stale](const Status& status) {
+    status.ok() ? run_on_caller(read, {}) : read->second->finished(stale, {});
+  });
 }
 
 void Reads::linearizable(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
@@ -168,7 +185,7 @@ Reads::Report Reads::report() const {
 bool Reads::is_fresh(Nanos freshness, bool is_strict) {
   if (view_.is_leader()) return true;
   if (!view_.in_contact_within(freshness)) return false;
-  return !is_strict || !log_.lags_by_more_than(freshness);
+  return !is_strict || !log_.lags_by_more_than(freshness, applied_.readable());
 }
 
 TimePoint Reads::deadline_in(std::chrono::nanoseconds timeout) const {

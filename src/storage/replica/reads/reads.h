@@ -34,8 +34,8 @@ class Reads {
     virtual void confirm(std::vector<std::unique_ptr<raft::Read>> reads) = 0;
     // Proposes an empty entry.
     virtual void put_barrier(std::unique_ptr<WriteCallback> callback) = 0;
-    // Whether this node may lack entries that were committed more than `age` ago.
-    [[nodiscard]] virtual bool lags_by_more_than(std::chrono::nanoseconds age) = 0;
+    // Whether the entries up to `index` may lack one that was committed more than `age` ago.
+    [[nodiscard]] virtual bool lags_by_more_than(Nanos age, raft::Index index) = 0;
     // The term of the last applied entry. Called on the thread that reports a write as applied.
     [[nodiscard]] virtual raft::Term applied_term() = 0;
   };
@@ -91,6 +91,8 @@ class Reads {
   };
 
   [[nodiscard]] Status why_not_confirmed(const Status& why);
+  // For a read of level none that this node is too stale for.
+  void after_late_commit(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   void linearizable(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   void confirm_gathered();
   void strong(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
