@@ -178,6 +178,8 @@ class Writer {
   [[nodiscard]] std::vector<std::uint32_t> written_pages() const {
     return pending_.written_pages();
   }
+  // At least the bytes that the open transaction adds to the WAL. Precondition: commits are held.
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const { return pending_.uncommitted_bytes(); }
   // Call between two statements outside of a transaction, so that a request with many commits does
   // not fill the disk. After an error, only put_back() may follow.
   sqlite::Error compact_wal() { return pending_.compact(budget().disk_bytes); }

@@ -71,8 +71,9 @@ Status Snapshotter::take_now(const AppliedState& applied) {
   return status;
 }
 
-Status Snapshotter::keep_within(std::uint64_t bytes, const AppliedState& applied) {
-  const bool exceeds = backlog(applied).wal_bytes > bytes || schedule_.log_bytes() > bytes;
+Status Snapshotter::keep_within(std::uint64_t wal_bytes, std::uint64_t log_bytes,
+                                const AppliedState& applied) {
+  const bool exceeds = backlog(applied).wal_bytes > wal_bytes || schedule_.log_bytes() > log_bytes;
   if (!exceeds || phase_ == Phase::kRelocating) return {};
   job_.wait();
   empties_wal_ = true;

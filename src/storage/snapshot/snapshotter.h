@@ -119,10 +119,10 @@ class Snapshotter {
   // Takes a snapshot of exactly `applied` now, while writes wait. kUnavailable and kDiskFull: may
   // be retried. Any other error is final.
   Status take_now(const AppliedState& applied);
-  // If the WAL or the entries since the last snapshot exceed `bytes`, takes a snapshot now, while
-  // writes wait, so that their space is used again. Does nothing if that is not possible at the
-  // moment. Errors are final.
-  Status keep_within(std::uint64_t bytes, const AppliedState& applied);
+  // If the WAL or the entries since the last snapshot exceed their limit, takes a snapshot now,
+  // while writes wait, so that their space is used again. Does nothing if that is not possible at
+  // the moment. Errors are final.
+  Status keep_within(std::uint64_t wal_bytes, std::uint64_t log_bytes, const AppliedState& applied);
 
   // Replaces the database with the file that was set aside, which is at once a snapshot. `applied`
   // is the state including the entry that asks for this. Readers keep their views of the old

@@ -67,6 +67,24 @@ TEST(ResourcesTest, MarginIsLeftAfterTheWalHasTakenAllPagesAndTheBudget) {
   }
 }
 
+TEST(ResourcesTest, TentativeBudgetLeavesTheWalWhatAVacuumDoesNotNeed) {
+  const auto wal_bytes_with = [](std::uint64_t free_bytes, std::uint64_t free_page_bytes) {
+    const Resources node{
+        .free_bytes = free_bytes, .database_bytes = kGiga, .free_page_bytes = free_page_bytes};
+    const std::uint64_t wal = node.wal_bytes_beside(node.tentative_budget(0));
+    EXPECT_LE(node.tentative_budget(0) + wal + node.wal_bytes_max(), free_bytes + free_page_bytes);
+    EXPECT_EQ(node.wal_bytes_beside(node.budget_for(0).disk_bytes), node.wal_bytes_max());
+    return wal;
+  };
+  for (const std::uint64_t free_page_bytes : {std::uint64_t{0}, kGiga / 2}) {
+    EXPECT_EQ(wal_bytes_with(2 * kGiga, free_page_bytes), 2 * kGiga / 32);
+    const std::uint64_t wal = wal_bytes_with(5 * kGiga, free_page_bytes);
+    EXPECT_GT(wal, kGiga / 100 * 99);
+    EXPECT_FALSE(
+        (Resources{.free_bytes = 5 * kGiga - wal, .database_bytes = kGiga + wal}.is_space_low()));
+  }
+}
+
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
   node.database_bytes = 16 * kGiga;

@@ -270,8 +270,13 @@ void Applier::poll() {
 }
 
 Status Applier::keep_house() {
-  RETURN_IF_ERROR(machine_.make_space());  // for dry runs
-  run_jobs(&machine_);
+  bool has_jobs = false;
+  {
+    MutexLock lock(mutex_);
+    has_jobs = !jobs_.empty();  // one that comes later gets the next turn
+  }
+  RETURN_IF_ERROR(machine_.make_space(has_jobs));
+  if (has_jobs) run_jobs(&machine_);
   return machine_.poll_snapshots();
 }
 

@@ -98,7 +98,10 @@ Status Machine::run_rounds(bool may_wait) {
     if (groups_.is_open()) return {};
     if (now_.state.level > command::kLevelMax) return make_way();
     if (todo_.empty() || (open_entry() && !has_log_ended_)) return {};
-    if (!groups_.has_run_ahead()) RETURN_IF_ERROR(space_.make_space(now_));
+    if (!groups_.has_run_ahead()) {
+      space_.look();
+      RETURN_IF_ERROR(space_.make_space(wal_bytes_max_before(todo_.front()), now_));
+    }
     RETURN_IF_ERROR(begin_round());
   }
 }
@@ -156,9 +159,21 @@ Result<std::unique_ptr<snapshot::View>> Machine::take_view() {
   return snapshotter_.take_view(now_.index);
 }
 
-Status Machine::make_space() {
+Status Machine::make_space(bool for_job) {
   CHECK(is_between_rounds(phase_));
-  return space_.make_space(now_);
+  space_.look();
+  const bool may_be_large = !for_job && phase_ == Phase::kIdle;
+  return space_.make_space(
+      may_be_large ? space_.wal_bytes_max(last_writing_) : space_.wal_bytes_max(), now_);
+}
+
+std::uint64_t Machine::wal_bytes_max_before(const raft::Committed& entry) const {
+  if (!space_.is_short()) return UINT64_MAX;
+  const Result<std::optional<command::Command>> decoded = decode(entry);
+  if (!decoded.ok() || !*decoded) return space_.wal_bytes_max();
+  const command::Command& command = **decoded;
+  const bool is_barrier = command.requests.empty() && !command.has_task();
+  return space_.wal_bytes_max(is_barrier ? last_writing_ : command.header);
 }
 
 Status Machine::begin_round() {
@@ -171,6 +186,9 @@ Status Machine::begin_round() {
                                                round_.took + options_.late_commit.idle_max;
   round_.took = round_.idled = {};
   round_.has_waited = false;
+  round_.wal_bytes_before = snapshotter_.wal_bytes_now();
+  // If readers have prevented the checkpoint, smaller rounds would only write more.
+  round_.wal_bytes_counted = std::min(round_.wal_bytes_before, wal_bytes_max_before(todo_.front()));
   std::vector<Work> work;
   work.reserve(todo_.size());
   Result<std::optional<Work>> first = take_entry();
@@ -201,8 +219,24 @@ void Machine::end_entry() {
 }
 
 bool Machine::is_round_full() {
-  return round_.is_closed || groups_.written_bytes_max() > space_.wal_bytes_max() ||
+  return round_.is_closed || has_filled_wal() ||
          (round_.bytes >= kRoundEndsAtBytes && commit_due() <= writer_.clock().now());
+}
+
+bool Machine::has_filled_wal() {
+  if (!space_.is_short()) return false;
+  const std::uint64_t before_next =
+      todo_.empty() ? space_.wal_bytes_max(last_writing_) : wal_bytes_max_before(todo_.front());
+  const auto is_too_much = [&](std::uint64_t written) {
+    return round_.wal_bytes_counted + written > before_next + space_.wal_bytes_max();
+  };
+  if (!is_too_much(groups_.written_bytes_max())) return false;
+  // Rows share their pages, so the real size may be far below that worst case.
+  const std::uint64_t wal = snapshotter_.wal_bytes_now();
+  const std::uint64_t committed =
+      wal < round_.wal_bytes_before ? wal : wal - round_.wal_bytes_before;
+  // The JSON of captured changes may be twice as large, and is written twice.
+  return is_too_much(committed + writer_.uncommitted_bytes() + 4 * writer_.captured());
 }
 
 TimePoint Machine::commit_due() {
@@ -246,6 +280,7 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   if (std::optional<command::Command>& command = *decoded) {
     round_.appended_at = WallTime(std::chrono::milliseconds(command->header.unix_milliseconds));
     round_.task = command->task;
+    if (!command->requests.empty()) last_writing_ = command->header;
     const auto kind = kind_of(*command);
     if (std::exchange(round_.work, kind) != kind) writer_time_.turn_to(kind, writer_.clock().now());
     round_.admissions.push_back(admit(*command, entry.index));

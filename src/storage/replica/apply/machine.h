@@ -126,8 +126,8 @@ class Machine {
   [[nodiscard]] execution::Writer& writer();
   // A view of all that is applied.
   Result<std::unique_ptr<snapshot::View>> take_view();
-  // See SpacePolicy::make_space().
-  Status make_space();
+  // See SpacePolicy::make_space(). A job, such as a dry run, may need all the space.
+  Status make_space(bool for_job);
   // Does the snapshot work that is due.
   Status poll_snapshots();
 
@@ -178,6 +178,8 @@ class Machine {
     std::vector<Admission> admissions;  // one for each entry
     std::size_t bytes = 0;
     std::size_t statements = 0;
+    std::uint64_t wal_bytes_before = 0;
+    std::uint64_t wal_bytes_counted = 0;  // of those, by has_filled_wal()
     TimePoint began;
     Nanos took{0};            // without the time that it has waited
     bool is_running = false;  // its last entry
@@ -222,6 +224,10 @@ class Machine {
   // Call when the last entry of the round has run, before its commit.
   void end_entry();
   [[nodiscard]] bool is_round_full();
+  // Whether the next entry might not fit beside what the round has written.
+  [[nodiscard]] bool has_filled_wal();
+  // See SpacePolicy::wal_bytes_max().
+  [[nodiscard]] std::uint64_t wal_bytes_max_before(const raft::Committed& entry) const;
   [[nodiscard]] bool wants_effects() const {
     return observer_ != nullptr && observer_->wants_effects();
   }
@@ -292,6 +298,7 @@ class Machine {
   std::deque<raft::Committed> todo_;  // after the round
   std::optional<OpenEntry> open_;
   bool has_log_ended_ = false;
+  command::Header last_writing_;  // of the last entry with requests. The next is probably like it
 };
 
 }  // namespace rqlite::replica

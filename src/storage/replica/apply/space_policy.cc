@@ -12,18 +12,27 @@
 
 namespace rqlite::replica {
 
-std::uint64_t SpacePolicy::wal_bytes_max() const {
-  // With more space, each budget has a reserve for all pages of the database.
-  if (!resources_.is_short_of_space()) return UINT64_MAX;
-  return std::max(small_wal_bytes_, resources_.wal_bytes_max());
-}
-
-Status SpacePolicy::make_space(const snapshot::AppliedState& applied) {
+void SpacePolicy::look() {
   const TimePoint now = writer_.clock().now();
   if (measure_ && (now >= measure_at_ || unmeasured_bytes_ > small_wal_bytes_)) measure(now);
+}
+
+std::uint64_t SpacePolicy::wal_bytes_max() const {
+  return is_short() ? std::max(small_wal_bytes_, resources_.wal_bytes_max()) : UINT64_MAX;
+}
+
+std::uint64_t SpacePolicy::wal_bytes_max(const command::Header& entry) const {
+  // Other entries do not stop at their budget, or were measured beside a small WAL.
+  const bool is_bounded = entry.is_tentative && !entry.spare_bytes && entry.budget.disk_bytes != 0;
+  if (!is_bounded || !is_short()) return wal_bytes_max();
+  return std::max(small_wal_bytes_, resources_.wal_bytes_beside(entry.budget.disk_bytes));
+}
+
+Status SpacePolicy::make_space(std::uint64_t wal_bytes, const snapshot::AppliedState& applied) {
   // After a VACUUM, only a checkpoint returns the space, and refused writes never cause one.
   const bool frees_space = is_disk_full_ && std::exchange(resources_.surplus_bytes, 0) > 0;
-  return snapshotter_.keep_within(frees_space ? 0 : wal_bytes_max(), applied);
+  if (frees_space) return snapshotter_.keep_within(0, 0, applied);
+  return snapshotter_.keep_within(wal_bytes, /*log_bytes=*/wal_bytes_max(), applied);
 }
 
 void SpacePolicy::measure(TimePoint now) {

@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "storage/command/command.h"
 #include "storage/execution/writer.h"
 #include "storage/replica/apply/scattered_load.h"
 #include "storage/replica/propose/resources.h"
@@ -40,13 +41,18 @@ class SpacePolicy {
         measure_(std::move(measure)),
         small_wal_bytes_(small_wal_bytes) {}
 
-  // The size from which the WAL is emptied between two apply rounds.
+  // Measures the resources, if that is due. Call it between two apply rounds.
+  void look();
+  // With more space, each budget has a reserve for all pages of the database.
+  [[nodiscard]] bool is_short() const { return resources_.is_short_of_space(); }
+  // The size from which the WAL is emptied before an entry with this header, and before any work.
+  [[nodiscard]] std::uint64_t wal_bytes_max(const command::Header& entry) const;
   [[nodiscard]] std::uint64_t wal_bytes_max() const;
-  // Checkpoints a large WAL if disk space is short. Each entry fits alone, but the WAL frames of
-  // several could still fill the disk. Call it between two apply rounds.
-  Status make_space(const snapshot::AppliedState& applied);
+  // Checkpoints a WAL that is larger than that. Each entry fits alone, but the WAL frames of
+  // several could still fill the disk. Call it after look().
+  Status make_space(std::uint64_t wal_bytes, const snapshot::AppliedState& applied);
 
-  // Resources::is_disk_full(), as make_space() has last found it. From any thread.
+  // Resources::is_disk_full(), as look() has last found it. From any thread.
   [[nodiscard]] bool is_disk_full() const { return is_disk_full_; }
   // Likewise, the free space once the WAL is empty, without free pages, which the WAL cannot use.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_bytes_; }

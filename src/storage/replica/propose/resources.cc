@@ -22,6 +22,18 @@ constexpr std::uint64_t kMemoryPerRequestByte = 3;
 // the WAL, and to a journal), and also copy all rows (which count twice), with one to spare.
 constexpr std::uint64_t kAmpleCopies = 6;
 
+std::uint64_t less(std::uint64_t bytes, std::uint64_t taken) {
+  return bytes - std::min(bytes, taken);
+}
+
+// Each byte of the WAL also makes the database larger, and so takes three from a VACUUM.
+std::uint64_t spare_wal_bytes(const Resources& resources) {
+  const std::uint64_t main_bytes =
+      less(resources.database_bytes, resources.wal_bytes + resources.later_wal_bytes) +
+      resources.unsaved_bytes;
+  return less(resources.usable_bytes(), 2 * main_bytes + resources.reserve_bytes()) / 3;
+}
+
 }  // namespace
 
 void Resources::limit_to_majority(bool is_full, std::uint64_t majority_free_bytes) {
@@ -85,6 +97,23 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
     budget.memory_bytes = std::max(memory_bytes / 3, kMemoryPerRequestByte * batch_bytes);
   }
   return budget;
+}
+
+std::uint64_t Resources::tentative_budget(std::size_t batch_bytes) const {
+  const std::uint64_t whole = budget_for(batch_bytes).disk_bytes;
+  const std::uint64_t spare = spare_wal_bytes(*this);
+  if (spare == 0) return whole;
+  // As in budget_for(), with a WAL of that size.
+  const std::uint64_t disk = usable_bytes() - spare;
+  const std::uint64_t beside = std::min(disk + free_page_bytes, 2 * disk) / 10 * 9;
+  return std::min(whole, std::max(beside, least_disk_budget(batch_bytes)));
+}
+
+std::uint64_t Resources::wal_bytes_beside(std::uint64_t budget) const {
+  // With the last tenth. Free pages can take only the half that is for the main file.
+  const std::uint64_t all = budget / 9 * 10;
+  const std::uint64_t needed = std::max(less(all, free_page_bytes), all / 2);
+  return std::max(wal_bytes_max(), std::min(less(usable_bytes(), needed), spare_wal_bytes(*this)));
 }
 
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {

@@ -63,9 +63,14 @@ struct Resources {
   [[nodiscard]] bool log_can_take(std::size_t batch_bytes, bool may_use_reserve) const;
   // Whether the operator should hear of it: a VACUUM or the rebuild of a large table may not fit.
   [[nodiscard]] bool is_space_low() const { return free_bytes < bytes_for_vacuum(); }
-  // While space is short, a member begins no batch with a larger WAL than this, and adds no entry
-  // to a batch that may have written more.
+  // Any budget leaves space for twice this. While space is short, a member begins no apply round
+  // with a larger WAL, and adds no entry to a round that has taken the WAL beyond twice this size.
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
+  // A tentative entry can do with a smaller budget, which leaves the WAL the space that a VACUUM
+  // would not need. Late commits use it. These return that budget, and the WAL beside which an
+  // entry with any such budget fits. Both are disk bytes.
+  [[nodiscard]] std::uint64_t tentative_budget(std::size_t batch_bytes) const;
+  [[nodiscard]] std::uint64_t wal_bytes_beside(std::uint64_t budget) const;
 
   [[nodiscard]] std::uint64_t reserve_bytes() const {
     return DiskSpace::reserve_for(database_bytes);

@@ -82,6 +82,7 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
       resources.first_steps(write.is_queued ? Nanos(0) : time_limit, write.bytes);
   if (!must_open(resources, write)) {
     plan.header.is_tentative = is_short;
+    if (is_short) plan.header.budget.disk_bytes = resources.tentative_budget(write.bytes);
     plan.header.first_steps =
         write.must_be_short ? std::min(first_steps, Resources::kShortSteps) : first_steps;
     return plan;

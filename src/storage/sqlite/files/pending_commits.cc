@@ -78,6 +78,13 @@ std::vector<std::uint32_t> PendingCommits::written_pages() const {
   return pages;
 }
 
+std::uint64_t PendingCommits::uncommitted_bytes() const {
+  constexpr int kFrameHeaderBytes = 24;
+  const int frame_bytes = rqlite_wal_page_bytes(connection_->database_) + kFrameHeaderBytes;
+  const auto in_cache = static_cast<std::uint64_t>(connection_->dirty_pages().count);
+  return (written_pages().size() + in_cache) * static_cast<std::uint64_t>(frame_bytes);
+}
+
 Status PendingCommits::set_undo_point(std::uint64_t disk_bytes) {
   if (const Error error = compact(From::kLastPublished, examined_of_all_, disk_bytes);
       !error.ok()) {

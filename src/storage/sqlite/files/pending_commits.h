@@ -38,6 +38,8 @@ class PendingCommits {
   // The pages that this connection has written to the WAL since the undo point, perhaps with
   // repetitions. Precondition: is_active().
   [[nodiscard]] std::vector<std::uint32_t> written_pages() const;
+  // The size of their frames, and of those for the changed pages in the cache. Likewise.
+  [[nodiscard]] std::uint64_t uncommitted_bytes() const;
 
   // For the rest, no transaction may be open. `disk_bytes`: the space that a request may use, of
   // which obsolete frames take a small part at most; 0 if that is unknown.
