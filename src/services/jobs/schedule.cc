@@ -9,8 +9,9 @@ namespace {
 
 // For the runs that are proposed together. Other writes wait for them.
 constexpr std::chrono::milliseconds kRunsTakeAtMost{400};
-// When the rows run out, each may take all the steps of a short write.
-constexpr int kRunsMax = 64;
+// Each is an entry of the log, which costs more than the time that is measured for a very quick
+// run.
+constexpr int kRunsMax = 256;
 constexpr std::chrono::milliseconds kFullQueue{50};
 
 // The first time after `now`.

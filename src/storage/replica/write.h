@@ -99,7 +99,7 @@ struct WriteOptions {
   std::optional<command::Origin> origin = std::nullopt;
   // How long its statements together may run; those that are too slow fail. Zero or less: no limit.
   Nanos timeout{0};
-  // It fails with kUnavailable, and changes nothing, unless it is a short write.
+  // It fails, and changes nothing, unless it ends within a small part of its timeout.
   bool must_be_short = false;
 };
 

@@ -74,7 +74,7 @@ TEST_F(ScheduleTest, RepetitionGetsTwiceTheTimeOfTheBatchesThatItWaitsFor) {
   for (int i = 0; i < 4; i++) EXPECT_EQ(run_after(0s, 1U, state.runs * 4ms), "a");
   EXPECT_EQ(state.runs, 50);
   EXPECT_EQ(run_after(0s, 1U, 1ms), "a");
-  EXPECT_EQ(state.runs, 64);
+  EXPECT_EQ(state.runs, 256);
   batches_take_ = 0s;
   EXPECT_EQ(run_after(0s, 1U, 200ms), "a");
   EXPECT_EQ(state.runs, 1);

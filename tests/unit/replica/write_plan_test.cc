@@ -79,6 +79,10 @@ const PlanCase kPlanCases[] = {
      kAmpleDisk,
      {.bytes = 100, .must_be_short = true, .deferrals = 1},
      {"refuse: the write may take long"}},
+    {"the same while space is short",
+     kShortDisk,
+     {.bytes = 100, .must_be_short = true, .deferrals = 1},
+     {"refuse: the write may take long", nullptr, nullptr, "open measured"}},
     {"SQL that was long",
      kAmpleDisk,
      {.bytes = 100, .was_long = true},
@@ -193,6 +197,11 @@ TEST(WritePlanTest, FirstAttemptIsShort) {
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .timeout = 1s, .user_limit = 10ms}), 100'000U);
   EXPECT_EQ(steps(kAmpleDisk, {.bytes = 100, .is_queued = true, .user_limit = 10ms}), 25'006'400U);
   EXPECT_EQ(steps(having(kShortDisk, &Resources::captures_changes), {kMega}), 130 * kMega / 512);
+}
+
+TEST(WritePlanTest, OpenEntryOfAWriteThatMustBeShortHasAPartOfItsTimeout) {
+  const WriteFacts write{.bytes = 100, .must_be_short = true, .timeout = 800ms, .deferrals = 1};
+  EXPECT_EQ(plan_write({.level = command::kSeventhLevel}, kShortDisk, write).time_limit, 100ms);
 }
 
 TEST(WritePlanTest, OpenEntryHasTheLowerTimeLimit) {

@@ -18,6 +18,9 @@ using Step = WritePlan::Step;
 // A shorter one is over before any request can begin.
 constexpr std::chrono::microseconds kTimeoutMin{1};
 
+// For WriteOptions::must_be_short. Twice the part that a first attempt gets, because of the commit.
+constexpr int kShortPartOfTimeout = 8;
+
 WritePlan refused(Status why) { return {.step = Step::kRefuse, .why = std::move(why)}; }
 
 WritePlan split_at(std::uint64_t bytes) { return {.step = Step::kSplit, .part_bytes_max = bytes}; }
@@ -40,6 +43,12 @@ bool must_open(const Resources& resources, const WriteFacts& write) {
          resources.is_large(write.bytes);
 }
 
+// While space is short, the members also defer quick writes whose worst case does not fit.
+bool may_take_long(const command::Header& header, const Resources& resources, WriteFacts write) {
+  if (resources.is_short_of_space(write.bytes)) write.deferrals = 0;
+  return !command::has_open_entries(header.level) || must_open(resources, write);
+}
+
 }  // namespace
 
 WritePlan plan_write(const command::Header& header, const Resources& resources,
@@ -47,8 +56,7 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   WritePlan plan{.header = header};
   if (write.bytes == 0) return plan;
   if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
-  if (write.must_be_short &&
-      (!command::has_open_entries(header.level) || must_open(resources, write)))
+  if (write.must_be_short && may_take_long(header, resources, write))
     return refused({Code::kUnavailable, "the write may take long"});
   const bool is_full = resources.takes_no_rows();
   if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
@@ -90,7 +98,7 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
   if (!write.has_one_request) return split_at(0);
   plan.step = Step::kOpen;
   plan.header.is_open = true;
-  plan.time_limit = time_limit;
+  plan.time_limit = write.must_be_short ? time_limit / kShortPartOfTimeout : time_limit;
   plan.long_from_steps = first_steps;
   // No budget counts captured changes.
   if (is_full || is_short || resources.captures_changes) {
