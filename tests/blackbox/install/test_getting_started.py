@@ -52,4 +52,5 @@ def test_tutorial_prints_what_it_shows(home):
 
 def test_readme_example_prints_what_it_shows(node, home):
     steps = re.findall(r"^\$ (curl .*\n)(.*)$", (ROOT / "README.md").read_text(), re.M)
-    assert steps and outputs_of(steps, [node.port], home) == [output for _, output in steps]
+    printed = [without_varying_numbers(output) for output in outputs_of(steps, [node.port], home)]
+    assert steps and printed == [without_varying_numbers(output) for _, output in steps]
