@@ -9,9 +9,9 @@ namespace {
 
 using Reason = Admission::Reason;
 
-// In seconds of work: the unit of the pace, and what only a stall or a very long pause exceeds.
+// In seconds of work: the unit of the pace, and what is still too much after a stall.
 constexpr double kUsualWork = 0.1;
-constexpr double kWorkMax = 0.5;
+constexpr double kExcessWork = 0.25;
 // Nothing tells the queue when the cost has changed, or another write has become long.
 constexpr std::chrono::milliseconds kAskEvery{5};
 // How much unused time the pace makes up for.
@@ -23,8 +23,6 @@ constexpr std::chrono::seconds kStalledAfter{1};
 // Batches that are delivered more often do not wait for other writes, however many there are.
 constexpr std::chrono::milliseconds kHeldUpAfter{100};
 constexpr std::uint64_t kStoredPerAdmitted = 2;
-// Clients cannot save up for a burst while a large backlog drains.
-constexpr std::uint64_t kCreditMax = 8192;
 
 // The replicated state keeps only 10,000 failures of a stream for a batch that is sent again. So
 // there are no extra batches while more than one of so many requests fails.
@@ -44,7 +42,6 @@ Nanos time_of(double seconds) {
 
 // The time that the pace sets aside for a request of this size.
 Nanos time_for(const QueueState& queue, std::size_t bytes) {
-  if (queue.account.last_failure != Code::kOk) return {};
   const double fill = unexecuted_work(queue) / kUsualWork;
   return time_of(static_cast<double>(bytes) * queue.seconds_per_byte * fill * fill);
 }
@@ -64,12 +61,11 @@ Stall stall_of(const Account& account, const replica::WriterLoad& writer, TimePo
   return is_held_up ? Stall::kOutage : Stall::kNone;
 }
 
-// Linearizable reads and the writes of other nodes wait for all that is in the log.
+// A backlog is to stay on disk: linearizable reads and the writes of other nodes wait for all that
+// is in the log. Without a backlog, the pace bounds that.
 bool may_send_extra(const QueueState& queue) {
-  const double work =
-      static_cast<double>(queue.in_flight.unexecuted_bytes) * queue.seconds_per_byte;
-  // A backlog is to stay on disk.
-  return work < (queue.backlog.requests > 0 ? kUsualWork : kWorkMax);
+  const auto bytes = static_cast<double>(queue.in_flight.unexecuted_bytes);
+  return queue.backlog.requests == 0 || bytes * queue.seconds_per_byte < kUsualWork;
 }
 
 std::optional<std::size_t> bytes_after(const Delivery& delivery, const QueueState& queue) {
@@ -98,14 +94,11 @@ Admission admit(const QueueState& queue, const replica::WriterLoad& writer,
   if (!candidate.fits_spool) return wait(Reason::kSpoolIsFull);
 
   const bool fits = has_capacity(queue, candidate.bytes);
-  // Unused time is lost, unless an older request is saving it up.
-  const TimePoint unused_from = candidate.passes ? TimePoint::min() : now - kBurstMax;
   const auto is_paid = [&](Nanos time) { return account.paced_to + time <= now; };
-  const auto pay = [&](Nanos time) { return std::max(account.paced_to + time, unused_from); };
+  const auto pay = [&](Nanos time) { return std::max(account.paced_to + time, now - kBurstMax); };
   if (const Nanos time = time_for(queue, candidate.bytes); fits && is_paid(time))
     return {Reason::kWithinPace, pay(time)};
-  if (!queue.may_spool)
-    return fits ? wait(Reason::kBeyondPace) : Admission{Reason::kBeyondCapacity};
+  if (!fits && !queue.may_spool) return {Reason::kBeyondCapacity};
 
   const Stall stall = stall_of(account, writer, now);
   if (stall == Stall::kOutage || account.credit >= kStoredPerAdmitted)
@@ -162,13 +155,13 @@ Account after_delivery(const QueueState& queue, const Delivery& delivery, TimePo
   const bool has_failed = std::exchange(account.last_failure, Code::kOk) != Code::kOk;
   account.is_stalled = false;
   account.is_catching_up = (account.is_catching_up || delivery.is_replay || has_failed) &&
-                           unexecuted_work(queue) >= kWorkMax / 2;
+                           unexecuted_work(queue) >= kExcessWork;
   const Batcher::Limits& limits = queue.waiting_limits;
   const bool has_excess = delivery.is_replay || account.is_catching_up ||
                           queue.in_batcher.requests + queue.backlog.requests > limits.capacity ||
                           queue.in_batcher.bytes + queue.backlog.bytes > limits.bytes_max;
   const std::uint64_t stored = delivery.amount.requests;
-  account.credit = has_excess ? std::min(account.credit + stored, std::max(kCreditMax, stored)) : 0;
+  account.credit = has_excess ? account.credit + stored : 0;
   account.has_many_failures = delivery.failures * kRequestsPerFailure > stored;
   account.bytes_after_deferral = bytes_after(delivery, queue);
   return account;

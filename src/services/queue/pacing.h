@@ -94,7 +94,6 @@ struct QueueState {
 struct Candidate {
   std::size_t bytes = 0;
   bool fits_spool = true;  // see Spool::has_space()
-  bool passes = false;     // an older request
 };
 
 struct Admission {

@@ -379,7 +379,7 @@ std::optional<pacing::Admission> WriteQueue::next_admission(const pacing::QueueS
                                                             TimePoint now) const {
   if (admissions_.empty() || numbers_.exhausted()) return std::nullopt;
   const AdmissionQueue::Next next = admissions_.next();
-  return pacing::admit(queue, writer, {next.bytes, fits_spool(next.bytes), next.passes}, now);
+  return pacing::admit(queue, writer, {next.bytes, fits_spool(next.bytes)}, now);
 }
 
 std::optional<TimePoint> WriteQueue::next_event() const {

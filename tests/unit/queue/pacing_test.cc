@@ -111,24 +111,13 @@ TEST_F(PacingRulesTest, ClientsCannotSaveUpForABurst) {
   EXPECT_NEAR(admitted_in_a_second(), 1000, 30);
 }
 
-TEST_F(PacingRulesTest, RequestThatPassesLeavesTheTimeThatAnOlderOneHasSavedUp) {
-  queue_.in_flight.unexecuted_bytes = kMB;
-  queue_.account.paced_to = now_;
-  now_ += 90ms;
-  const Admission small = admit(queue_, writer_, {.bytes = 10'000, .passes = true}, now_);
-  queue_.account = after_admission(queue_, small, now_);
-  now_ += 10ms;
-  EXPECT_FALSE(ask(kMB).is_now());
-  now_ += 2ms;
-  EXPECT_TRUE(ask(kMB).is_now());
-}
-
-TEST_F(PacingRulesTest, HasNoPaceWhileBatchesFail) {
+TEST_F(PacingRulesTest, OutageHasNoPaceEvenWithoutASpool) {
   queue_.in_flight.unexecuted_bytes = 3 * kMB;
+  queue_.may_spool = false;
+  fail(Code::kUnavailable);
+  EXPECT_NEAR(admitted_in_a_second(), 111, 5);
   fail(Code::kUnavailable);
   EXPECT_GT(accept_all(10'000), 10'000);
-  deliver();
-  EXPECT_NEAR(admitted_in_a_second(), 111, 5);
 }
 
 // Stalls.
@@ -242,12 +231,6 @@ TEST_F(PacingRulesTest, RequestsOfAnEarlierStartAreAnExcess) {
   EXPECT_EQ(accept_all(), 3);
 }
 
-TEST_F(PacingRulesTest, CreditForStoredRequestsIsBounded) {
-  queue_.backlog = {5, 5};
-  for (int i = 0; i < 100; i++) deliver({{1000}});
-  EXPECT_EQ(accept_all(), 4096);
-}
-
 // Batches.
 
 TEST_F(PacingRulesTest, BatchesInFlightAreLimitedInNumberBytesAndStatements) {
@@ -301,15 +284,14 @@ TEST_F(PacingRulesTest, ManyFailuresEndExtraBatches) {
   EXPECT_TRUE(has_slot());
 }
 
-TEST_F(PacingRulesTest, SendsExtraBatchesUpToHalfASecondOfWorkAndFewerWithABacklog) {
+TEST_F(PacingRulesTest, BacklogSendsExtraBatchesOnlyUpToTheUsualWork) {
   writer_.in_flight_bytes_max = 100;
-  queue_.in_flight = {.batches = 3, .unexecuted_bytes = 4 * kMB};
+  queue_.in_flight = {.batches = 3, .unexecuted_bytes = 2 * kMB};
   EXPECT_TRUE(has_slot());
   queue_.backlog = {1, 1};
   EXPECT_FALSE(has_slot());
-  queue_.backlog = {};
-  queue_.in_flight.unexecuted_bytes = 6 * kMB;
-  EXPECT_FALSE(has_slot());
+  queue_.in_flight.unexecuted_bytes = kMB / 2;
+  EXPECT_TRUE(has_slot());
 }
 
 TEST_F(PacingRulesTest, DeferralLeavesOneBatchOfHalfTheSizeInFlightUntilThatHasGrown) {
