@@ -18,6 +18,18 @@ Bytes three_records(const SegmentHeader& header) {
   return bytes;
 }
 
+TEST(SpoolSegment, EitherCopyOfTheHeaderCanBeTheNewer) {
+  SimFileSystem files;
+  ASSERT_TRUE(files.replace_file("/segment", encode_header(kSomeHeader)).ok());
+  const auto file = files.open("/segment", FileSystem::Open::kExisting);
+  SegmentHeader header = kSomeHeader;
+  for (const int copy : {0, 1}) {
+    header.settled++;
+    ASSERT_TRUE(write_header_copy(**file, header, copy).ok());
+    EXPECT_EQ(*decode_header(*files.read_file("/segment")), header);
+  }
+}
+
 TEST(SpoolSegment, FormatStaysTheSame) {
   const Bytes segment = encode_header(kSomeHeader) + three_records(kSomeHeader);
   EXPECT_EQ(segment.size(), 4288u);

@@ -108,6 +108,28 @@ TEST_F(SpoolerTest, RequestKeepsItsTimeOfAcceptanceFromLevelFour) {
   EXPECT_THAT(cluster.times, ElementsAre(accepted.time_since_epoch().count(), 0));
 }
 
+TEST_F(SpoolerTest, MostSyncsLeaveTheHeaderAlone) {
+  limits.waiting = {.timeout = 1s};
+  options.spool.segment_bytes = 1 << 20;
+  restart();
+  push("first");
+  const auto header = [this] {
+    Bytes all;
+    for (const auto& [path, content] : copy_spool()) all += content.substr(0, kRecordsOffset);
+    return all;
+  };
+  int changes = 0;
+  for (int i = 0; i < 100; i++) {
+    const Bytes before = header();
+    push("next");
+    wait(50ms);
+    while (!cluster.packets.empty()) cluster.deliver();
+    changes += header() != before;
+  }
+  EXPECT_GE(queue->report().spool_syncs, 30U);
+  EXPECT_LE(changes, 10);
+}
+
 TEST_F(SpoolerTest, SlowLeaderCausesNoBacklog) {
   EXPECT_EQ(push_many(100).size(), 10u);  // two batches and the capacity
   wait(3000ms);
@@ -563,7 +585,7 @@ TEST(SpoolerCorruption, OneCorruptByteCostsAtMostItsRequest) {
     node.restart();
     node.cluster.has_leader = false;
     SpooledQueue::Names names = node.push_many(5);
-    node.wait(100ms);
+    node.wait(1100ms);
     node.crash();
     for (const std::string& path : node.segment_paths()) {
       Bytes content = *node.files.read_file(path);

@@ -15,6 +15,11 @@ namespace {
 constexpr std::size_t kSegmentsMin = 2;
 constexpr std::size_t kSparesMax = 2;
 constexpr std::chrono::seconds kPrepareAgain{1};
+// Settled records are released this often, however rare the syncs are.
+constexpr Nanos kMaintainEvery = std::chrono::milliseconds(100);
+// A changed header adds a block to the next sync. SegmentHeader::last only shows that records at
+// the end are corrupt, so it may lag by this time.
+constexpr std::chrono::seconds kLastLagsBy{1};
 // A sync comes early by at most this fraction of its delay.
 constexpr int kMarksPerSync = 20;
 // Allocating a buffer for each turn of an event loop costs more than filling it.
@@ -102,6 +107,7 @@ bool Spool::append(const Record& record, TimePoint now) {
   append_record(buffer_.back().bytes, current.header, record);
   current.header.last = buffer_.back().header.last = record.number;
   current.end += bytes;
+  is_due_earlier |= unsynced_.empty() && options_.sync_after < kMaintainEvery;
   if (unsynced_.empty() || now - unsynced_.back().time > options_.sync_after / kMarksPerSync) {
     unsynced_.push_back({.time = now});
   }
@@ -169,7 +175,7 @@ void Spool::write_chunk(Chunk& chunk) {
   }
 }
 
-void Spool::write_headers() {
+void Spool::write_headers(bool is_last_due) {
   std::deque<std::shared_ptr<Segment>> segments;
   std::uint64_t settled = 0;
   {
@@ -180,11 +186,14 @@ void Spool::write_headers() {
   for (const auto& each : segments) {
     if (!each->file || !each->stored_header) continue;
     SegmentHeader header = *each->stored_header;
+    if (header.settled == settled && !is_last_due) continue;
     header.last = each->flushed_last;
     header.settled = settled;
     // Both fields may lag, so a failure does no harm.
-    if (header != each->stored_header && each->file->write(0, encode_header(header)).ok()) {
+    if (header != each->stored_header &&
+        write_header_copy(*each->file, header, each->next_header_copy).ok()) {
       each->stored_header = header;
+      each->next_header_copy ^= 1;
     }
   }
 }
@@ -193,25 +202,27 @@ std::optional<TimePoint> Spool::due() {
   MutexLock lock(mutex_);
   std::optional<TimePoint> next;
   if (is_enabled() && spares_.empty()) next = prepare_at_.value_or(TimePoint::min());
-  if (last_ > settled_) next = earlier(next, maintained_at_ + options_.sync_after);
-  if (!unsynced_.empty()) next = earlier(next, unsynced_.front().time + options_.sync_after);
+  if (last_ > settled_) next = earlier(next, maintained_at_ + kMaintainEvery);
+  if (!unsynced_.empty()) next = earlier(next, later(unsynced_.front().time, options_.sync_after));
   return next;
 }
 
 Status Spool::maintain(std::uint64_t settled, std::uint64_t old_bytes, TimePoint now) {
-  release(settled);
+  const bool is_last_due = now >= last_due_at_;
+  if (is_last_due) last_due_at_ = now + kLastLagsBy;
+  release(settled, is_last_due);
   bool is_sync_due = false;
   {
     MutexLock lock(mutex_);
     if (old_bytes < std::exchange(old_bytes_, old_bytes)) prepare_at_.reset();
     maintained_at_ = now;
-    is_sync_due = !unsynced_.empty() && unsynced_.front().time + options_.sync_after <= now;
+    is_sync_due = !unsynced_.empty() && later(unsynced_.front().time, options_.sync_after) <= now;
   }
   prepare_spares(now);
   return is_sync_due ? sync() : Status();
 }
 
-void Spool::release(std::uint64_t settled) {
+void Spool::release(std::uint64_t settled, bool is_last_due) {
   std::vector<std::string> released;
   std::size_t spares = 0;
   {
@@ -222,7 +233,7 @@ void Spool::release(std::uint64_t settled) {
       settled_ = settled;
     }
     // Before segments go, so that the next start does not miss their records.
-    write_headers();
+    write_headers(is_last_due);
     MutexLock lock(mutex_);
     while (!unsynced_.empty() && unsynced_.front().last <= settled) unsynced_.pop_front();
     unwritten_.erase(unwritten_.begin(), unwritten_.upper_bound(settled));
@@ -337,7 +348,7 @@ void Spool::read_on(std::uint64_t number) {
 }
 
 Status Spool::close(std::uint64_t settled) {
-  release(settled);
+  release(settled, /*is_last_due=*/true);
   std::vector<std::shared_ptr<Segment>> unused;
   bool has_records = false;
   {

@@ -88,6 +88,7 @@ class Spool {
     // Guarded by write_mutex_.
     std::shared_ptr<File> file = nullptr;  // null once it is full and synced
     std::optional<SegmentHeader> stored_header = std::nullopt;
+    int next_header_copy = 0;
     std::uint64_t flushed_last = 0;
     std::uint64_t flushed_end = kRecordsOffset;
   };
@@ -125,8 +126,9 @@ class Spool {
   void keep_unwritten(const Record& record) REQUIRES(mutex_);
   void write_buffer() REQUIRES(write_mutex_) EXCLUDES(mutex_);
   void write_chunk(Chunk& chunk) REQUIRES(write_mutex_) EXCLUDES(mutex_);
-  void write_headers() REQUIRES(write_mutex_) EXCLUDES(mutex_);
-  void release(std::uint64_t settled) EXCLUDES(write_mutex_, mutex_);
+  // Without `is_last_due`, only those whose `settled` has changed.
+  void write_headers(bool is_last_due) REQUIRES(write_mutex_) EXCLUDES(mutex_);
+  void release(std::uint64_t settled, bool is_last_due) EXCLUDES(write_mutex_, mutex_);
   Status sync() EXCLUDES(write_mutex_, mutex_);
   void prepare_spares(TimePoint now) EXCLUDES(mutex_);
   Status add_spare(const std::string& path, FileSystem::Open how) EXCLUDES(mutex_);
@@ -139,6 +141,7 @@ class Spool {
   // Touched only by the thread that calls maintain().
   std::uint64_t next_segment_id_;
   bool has_unsynced_names_ = false;
+  TimePoint last_due_at_;  // when the headers next get the number of their last record
   Reading reading_;
 
   std::atomic<std::uint64_t> flushed_{0};

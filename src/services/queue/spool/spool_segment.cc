@@ -51,16 +51,25 @@ void read_block_by_block(File& file, std::uint64_t begin, Bytes& to) {
   }
 }
 
-}  // namespace
-
-Bytes encode_header(const SegmentHeader& header) {
+Bytes encode_copy(const SegmentHeader& header) {
   Bytes copy(kMagic);
   for (const std::uint64_t field :
        {header.stream.member, header.stream.epoch, header.first, header.last, header.settled}) {
     append_number(copy, field);
   }
   append_number(copy, std::uint64_t{XXH3_64bits(copy.data(), copy.size())});
+  return copy;
+}
+
+}  // namespace
+
+Bytes encode_header(const SegmentHeader& header) {
+  const Bytes copy = encode_copy(header);
   return copy + Bytes(kBlockBytes - kHeaderBytes, '\0') + copy;
+}
+
+Status write_header_copy(File& file, const SegmentHeader& header, int copy) {
+  return file.write(copy == 0 ? 0 : kBlockBytes, encode_copy(header));
 }
 
 Result<std::optional<SegmentHeader>> decode_header(BytesView segment) {
@@ -75,7 +84,6 @@ Result<std::optional<SegmentHeader>> decode_header(BytesView segment) {
       return Status(Code::kSuperseded,
                     "a later release wrote this file: start that release. Nothing is lost");
     }
-    // A power cut may have kept only one copy of the last write.
     const SegmentHeader header{{field(8), field(16)}, field(24), field(32), field(40)};
     if (!newest || age(header) > age(*newest)) newest = header;
   }

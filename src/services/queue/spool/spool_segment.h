@@ -59,7 +59,9 @@ inline constexpr std::size_t kRecordsOffset = 4152;
 
 // The first kRecordsOffset bytes of a segment.
 Bytes encode_header(const SegmentHeader& header);
-// Nullopt if neither copy is intact. kSuperseded if a later release wrote the segment.
+// Rewrites one copy of it, which changes one block of the disk. Alternate between 0 and 1.
+Status write_header_copy(File& file, const SegmentHeader& header, int copy);
+// The newer copy. Nullopt if neither is intact. kSuperseded if a later release wrote the segment.
 Result<std::optional<SegmentHeader>> decode_header(BytesView segment);
 
 // The size of a record in its segment.
