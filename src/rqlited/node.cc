@@ -567,6 +567,7 @@ void Node::start_scrub(const scrub::Scrubber::Done& done) {
 queue::Spooler::Options Node::spooler_options() const {
   queue::Spool::Options spool{paths_.queue(), options_.queue_spool_bytes};
   spool.segment_bytes = std::min(spool.segment_bytes, spool.bytes_max / 4);
+  spool.sync_after = options_.queue_sync_interval;
   return {.spool = spool,
           .dead_letter_bytes_max = options_.queue_failed_bytes,
           .on_failure = fail_hard};

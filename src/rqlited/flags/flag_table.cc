@@ -154,6 +154,9 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("write-queue-spool-bytes", &options.queue_spool_bytes,
             "Maximum size in bytes of the spool, which keeps queued requests on disk; 0 keeps them "
             "only in memory");
+  flags.add("write-queue-sync-interval", &options.queue_sync_interval,
+            "Time after which the node syncs a queued request that is not committed yet. A power "
+            "cut can lose the requests of this time");
   flags.add("write-queue-failed-bytes", &options.queue_failed_bytes,
             "Size in bytes at which the dead letters, which are failed queued requests, are full. "
             "Failing requests then get status 503; 0 keeps none");

@@ -168,6 +168,7 @@ std::optional<std::string> validate_times(const Options& options) {
   for (const auto& [name, time, may_be_zero] :
        {std::tuple("write-queue-timeout", options.queue_timeout, true),
         {"write-queue-drain-timeout", options.queue_drain_timeout, true},
+        {"write-queue-sync-interval", options.queue_sync_interval, false},
         {"write-timeout", options.write_timeout, true},
         {"transaction-idle", options.transaction_idle, false},
         {"transaction-interactive", options.transaction_interactive, false},

@@ -89,6 +89,7 @@ struct Options {
   bool queue_tx = false;
   bool queue_noleader = false;
   std::uint64_t queue_spool_bytes = 1 << 30;
+  Duration queue_sync_interval{std::chrono::milliseconds(100)};
   std::uint64_t queue_failed_bytes = 64 << 20;
   Duration queue_drain_timeout{std::chrono::seconds(10)};
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cerrno>
 #include <set>
 
@@ -23,6 +24,7 @@ class CrashHistory : public SpooledQueue {
     limits.memory_bytes = 1 + random.below(100);
     options.spool.bytes_max = (3 + random.below(20)) * options.spool.segment_bytes;
     options.replay.batch_requests = 1 + random.below(8);
+    options.spool.sync_after = std::array{1000ms, 100ms, 10ms}[seed % 3];
     restart();
   }
 
@@ -73,7 +75,8 @@ class CrashHistory : public SpooledQueue {
 
   void die(Crash kind) {
     for (const auto& [id, accepted] : std::exchange(recent_, {})) {
-      if (kind == Crash::kPower && clock.now() - accepted <= 100ms) promised_.erase(id);
+      if (kind == Crash::kPower && clock.now() - accepted <= options.spool.sync_after)
+        promised_.erase(id);
     }
     crash(kind);
     if (random.chance(0.2)) cluster.rejoin();
@@ -173,7 +176,7 @@ TEST(SpoolerCrash, PromiseHoldsInRandomHistories) {
 }
 
 TEST(SpoolerCrash, PromiseHoldsIfThePowerFailsAtAnyOperation) {
-  for (const std::uint64_t seed : seeds(2)) {
+  for (const std::uint64_t seed : seeds(3)) {
     bool is_cut = true;
     for (std::uint64_t operation = 0; is_cut; operation++) {
       SCOPED_TRACE("seed " + std::to_string(seed) + ", operation " + std::to_string(operation));

@@ -63,6 +63,9 @@ class SeesWrite final : public execution::QuerySink {
   const std::thread::id thread_ = std::this_thread::get_id();
 };
 
+// What a power cut can lose of its spool.
+std::uint64_t sync_after_ms(raft::RaftId id) { return id.value() % 2 == 0 ? 1000 : 100; }
+
 }  // namespace
 
 SimNode::SimNode(raft::RaftId id, SimWorld& world, snapshot::SnapshotRecord founded)
@@ -158,7 +161,8 @@ Status SimNode::open_api() {
   const queue::Spooler::Options options{
       .spool = {.directory = kPaths.queue(),
                 .bytes_max = (16 + random.below(100)) << 10,
-                .segment_bytes = queue::kRecordsOffset + 150 + random.below(2000)},
+                .segment_bytes = queue::kRecordsOffset + 150 + random.below(2000),
+                .sync_after = std::chrono::milliseconds(sync_after_ms(id_))},
       .replay = {.batch_requests = 5 + random.below(30)},
       .on_failure = [this](const Status& why) { spool_failure_ = why; }};
   Result<std::unique_ptr<queue::Spooler>> spooler =
@@ -214,8 +218,8 @@ void SimNode::crash() {
   files_.fail_read_after(std::nullopt);
   const SimFileSystem::Crash kind = SimFileSystem::any_crash(world_.random);
   files_.crash(kind, world_.random);
-  constexpr std::uint64_t kSyncAfterMs = 100;
-  unsynced_from_ms_ = std::min(unsynced_from_ms_, world_.now_ms - kSyncAfterMs);
+  unsynced_from_ms_ =
+      std::min(unsynced_from_ms_, world_.now_ms - std::min(world_.now_ms, sync_after_ms(id_)));
   if (kind == SimFileSystem::Crash::kPower)
     power_cuts_.emplace_back(unsynced_from_ms_, world_.now_ms);
   dies_at_ms_ = 0;
