@@ -81,7 +81,7 @@ TEST(ResourcesTest, TentativeBudgetLeavesTheWalWhatAVacuumDoesNotNeed) {
     const std::uint64_t wal = wal_bytes_with(5 * kGiga, free_page_bytes);
     EXPECT_GT(wal, kGiga / 100 * 99);
     EXPECT_FALSE(
-        (Resources{.free_bytes = 5 * kGiga - wal, .database_bytes = kGiga + wal}.is_space_low()));
+        (Resources{.free_bytes = 5 * kGiga - wal, .database_bytes = kGiga}.is_space_low()));
   }
 }
 

@@ -36,7 +36,7 @@ Resources ResourceGauge::measure(Machine& machine) {
   };
   const std::uint64_t main_bytes = size_of(paths_.main());
   const std::uint64_t wal_bytes = size_of(paths_.wal());
-  now.database_bytes = main_bytes + wal_bytes;
+  now.database_bytes = std::max(main_bytes, applied.database_bytes);
   now.growth = applied.growth;
   now.free_page_bytes = applied.free_page_bytes;
   now.wal_bytes = std::min(wal_bytes, applied.wal_bytes);
@@ -48,8 +48,9 @@ Resources ResourceGauge::measure(Machine& machine) {
   DiskSpace::set_database(device_, now.database_bytes);
   const std::uint64_t limit = file_bytes_max_;
   if (limit == UINT64_MAX) return now;
-  const std::uint64_t enough = now.database_bytes + std::min(now.free_bytes, UINT64_MAX / 2);
-  now.free_bytes = std::min(now.free_bytes, limit - std::min(limit, now.database_bytes));
+  const std::uint64_t file_bytes = main_bytes + wal_bytes;
+  const std::uint64_t enough = file_bytes + std::min(now.free_bytes, UINT64_MAX / 2);
+  now.free_bytes = std::min(now.free_bytes, limit - std::min(limit, file_bytes));
   // The operator may have lifted the limit.
   if (limit < enough && now.is_short_of_space() &&
       clock_.now() >= limit_found_at_.load() + std::chrono::seconds(1)) {

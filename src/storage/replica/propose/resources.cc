@@ -26,12 +26,11 @@ std::uint64_t less(std::uint64_t bytes, std::uint64_t taken) {
   return bytes - std::min(bytes, taken);
 }
 
-// Each byte of the WAL also makes the database larger, and so takes three from a VACUUM.
+// A third of what a VACUUM would not need. The rest stays for the budget, so that few entries
+// defer.
 std::uint64_t spare_wal_bytes(const Resources& resources) {
-  const std::uint64_t main_bytes =
-      less(resources.database_bytes, resources.wal_bytes + resources.later_wal_bytes) +
-      resources.unsaved_bytes;
-  return less(resources.usable_bytes(), 2 * main_bytes + resources.reserve_bytes()) / 3;
+  return less(resources.usable_bytes(), resources.bytes_for_vacuum() + resources.reserve_bytes()) /
+         3;
 }
 
 }  // namespace

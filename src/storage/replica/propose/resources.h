@@ -27,7 +27,7 @@ struct Resources {
   std::uint64_t steps_per_second = 0;
   std::uint64_t memory_bytes = 0;         // 0: no limit
   std::uint64_t free_bytes = UINT64_MAX;  // by which the database's files can grow
-  std::uint64_t database_bytes = 0;       // with the WAL
+  std::uint64_t database_bytes = 0;       // with the pages that are only in the WAL
   // A budget starts from the end of the last batch: from its execution::SessionState::growth, and
   // from the space that was free then, less what the next checkpoint takes.
   std::int64_t growth = 0;
@@ -66,7 +66,7 @@ struct Resources {
   // Any budget leaves space for twice this. While space is short, a member begins no apply round
   // with a larger WAL, and adds no entry to a round that has taken the WAL beyond twice this size.
   [[nodiscard]] std::uint64_t wal_bytes_max() const { return free_bytes / 32; }
-  // A tentative entry can do with a smaller budget, which leaves the WAL the space that a VACUUM
+  // A tentative entry can do with a smaller budget, which leaves the WAL some space that a VACUUM
   // would not need. Late commits use it. These return that budget, and the WAL beside which an
   // entry with any such budget fits. Both are disk bytes.
   [[nodiscard]] std::uint64_t tentative_budget(std::size_t batch_bytes) const;
