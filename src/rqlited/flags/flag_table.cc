@@ -165,9 +165,11 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("raft-log-level", &options.raft_log_level,
             "Minimum severity of Raft messages to log: ERROR, WARN, INFO or DEBUG");
   flags.add("raft-snap", &options.raft_snap,
-            "Number of new log entries that triggers a snapshot; 0 means 8192");
+            "Number of new log entries that triggers a snapshot; 0 means 8192. Unless this or "
+            "-raft-snap-int is set, that waits until the last snapshot is 10 minutes old");
   flags.add("raft-snap-wal-size", &options.raft_snap_wal_size,
-            "Size in bytes of SQLite's WAL that triggers a snapshot; 0 means never");
+            "Size in bytes of SQLite's WAL that triggers a snapshot; 0 means never. Unless this or "
+            "-raft-snap-int is set, the WAL may grow for 10 minutes, as memory and disk allow");
   flags.add("raft-snap-int", &options.raft_snap_int,
             "Interval between checks whether a snapshot is due; 0 means 2m0s, and disables "
             "-raft-snap-wal-size");

@@ -40,6 +40,28 @@ Options::Duration snapshot_interval(const Options& options) {
   return effective(options.raft_snap_int, 2min);
 }
 
+snapshot::SnapshotOptions snapshot_options(const Options& options) {
+  // A late commit may add another second before the next check.
+  constexpr auto kReplayMax = 2s;
+  // More would hardly save further bytes.
+  constexpr auto kUsualAge = 10min;
+  snapshot::SnapshotOptions snapshots;
+  snapshots.entries_max = options.raft_snap == 0 ? 8192 : options.raft_snap;
+  // An interval of zero disables this, too.
+  snapshots.wal_bytes_max =
+      options.raft_snap_int == Options::Duration::zero() ? 0 : options.raft_snap_wal_size;
+  snapshots.urgent_wal_bytes = 4 * options.raft_snap_wal_size;
+  snapshots.interval = snapshot_interval(options);
+  if (!options.has_raft_snap_wal_size && snapshots.wal_bytes_max != 0)
+    snapshots.replay_max = kReplayMax;
+  if (!options.has_raft_snap_int) {
+    if (!options.has_raft_snap) snapshots.entries_count_after = kUsualAge;
+    if (!options.has_raft_snap_wal_size) snapshots.wal_counts_after = kUsualAge;
+  }
+  snapshots.past_bytes_max = std::min(snapshots.past_bytes_max, memory_limit() / 8);
+  return snapshots;
+}
+
 Status set_timeouts(const Options& options, replica::Consensus::Options& to) {
   to.heartbeat_timeout = heartbeat_timeout(options);
   to.election_timeout = election_timeout(options);
@@ -99,14 +121,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
   store.connection.foreign_keys = options.foreign_keys;
   store.write_timeout = options.write_timeout;
   store.slow_log = slow_log_of(options);
-  store.snapshots.entries_max = options.raft_snap == 0 ? 8192 : options.raft_snap;
-  // An interval of zero disables this, too.
-  store.snapshots.wal_bytes_max =
-      options.raft_snap_int == Options::Duration::zero() ? 0 : options.raft_snap_wal_size;
-  store.snapshots.urgent_wal_bytes = 4 * options.raft_snap_wal_size;
-  if (options.has_raft_snap_wal_size) store.snapshots.grown_replay_max = {};
-  store.snapshots.past_bytes_max = std::min(store.snapshots.past_bytes_max, memory_limit() / 8);
-  store.snapshots.interval = snapshot_interval(options);
+  store.snapshots = snapshot_options(options);
   store.asked = {.heartbeat_timeout = options.raft_heartbeat_timeout,
                  .election_timeout = options.raft_election_timeout,
                  .commit_timeout = options.raft_commit_timeout,

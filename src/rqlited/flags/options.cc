@@ -375,7 +375,9 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   if (set.ok()) set = apply_environment(flags, environment);
   if (!set.ok()) return fatal(set.text());
   (void)flags.parse(arguments);  // again: arguments override the rest
+  options.has_raft_snap = flags.was_given("raft-snap");
   options.has_raft_snap_wal_size = flags.was_given("raft-snap-wal-size");
+  options.has_raft_snap_int = flags.was_given("raft-snap-int");
   line.unknown_variables = unknown_variables(flags, environment);
   if (const auto wrong = validate_reap_times(flags, options)) return fatal(*wrong);
   if (const auto wrong = validate_protection(flags)) return fatal(*wrong);

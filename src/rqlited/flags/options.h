@@ -96,8 +96,11 @@ struct Options {
   std::string raft_log_level = "WARN";
   std::uint64_t raft_snap = 8192;  // 0: 8192
   std::uint64_t raft_snap_wal_size = 4 << 20;
-  bool has_raft_snap_wal_size = false;  // the user has set it
   Duration raft_snap_int{std::chrono::seconds(10)};
+  // Whether the user has set each of these three.
+  bool has_raft_snap = false;
+  bool has_raft_snap_wal_size = false;
+  bool has_raft_snap_int = false;
   Duration raft_heartbeat_timeout{std::chrono::seconds(1)};
   Duration raft_election_timeout{std::chrono::seconds(1)};
   Duration raft_leader_lease_timeout{0};                        // 0: 500 ms

@@ -10,15 +10,16 @@ namespace rqlite::snapshot {
 
 // The thresholds and bounds of snapshots. snapshotter.h explains their two steps.
 struct SnapshotOptions {
-  std::uint64_t entries_max = 8192;       // entries since the last snapshot that start one
-  std::uint64_t wal_bytes_max = 4 << 20;  // WAL size that starts one; 0: none does
-  std::chrono::nanoseconds interval{std::chrono::seconds(10)};  // between checks of these two
-  // These start a snapshot without waiting for the interval: a restart would replay too much.
-  std::uint64_t urgent_wal_bytes = 16 << 20;
+  // Schedule explains these.
+  Nanos replay_max{0};                        // 0: none, and the WAL's share does not count either
+  std::uint64_t urgent_wal_bytes = 16 << 20;  // unless the WAL's share is larger
   std::uint64_t urgent_log_bytes = 64 << 20;
-  // let_wal_grow() puts a snapshot off only while a restart would replay for less than this. A
-  // late commit may add another second before the next check.
-  Nanos grown_replay_max{std::chrono::seconds(2)};
+  std::uint64_t entries_max = 8192;
+  std::uint64_t wal_bytes_max = 4 << 20;  // 0: the WAL's size starts no snapshot at all
+  std::chrono::nanoseconds interval{std::chrono::seconds(10)};  // between checks of these two
+  Nanos entries_count_after{0};
+  Nanos wal_counts_after{0};
+
   // At this size of the WAL, reads that block a snapshot or the WAL's restart are ended:
   // otherwise the WAL would grow for as long as they run.
   std::uint64_t wal_bytes_for_reads = std::uint64_t{1} << 30;
@@ -29,7 +30,7 @@ struct SnapshotOptions {
   // Up to this many bytes of outcomes, too.
   std::uint64_t held_outcomes_bytes_max = 128 << 10;
   // Writes get no spare bytes (see Pace) once the first step has run this often without gaining
-  // on them, or the WAL has this size. At twice the size, their pauses have no limit.
+  // on them, or the WAL exceeds its share by this size. At twice that, their pauses have no limit.
   int rounds_max = 4;
   std::uint64_t unpaced_wal_bytes_max = 128 << 20;
   // When the WAL restarts, its file is reduced to this size; see WalShrinker. It is above

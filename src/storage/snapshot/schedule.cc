@@ -6,17 +6,25 @@ namespace rqlite::snapshot {
 
 bool Schedule::wants_snapshot(TimePoint now, const Backlog& backlog) const {
   if (backlog.entries == 0 || now < not_before_) return false;
-  if (backlog.is_requested || log_bytes_ >= options_.urgent_log_bytes) return true;
-  const bool wal_counts = options_.wal_bytes_max > 0;
-  if (wal_counts && backlog.wal_bytes >= urgent_wal_bytes()) return true;
-  if (now < next_check_) return false;
-  return backlog.entries >= options_.entries_max ||
-         (wal_counts && grown_wal_bytes() == 0 && backlog.wal_bytes >= options_.wal_bytes_max);
+  return backlog.is_requested || wants_for_log(now, backlog) || wants_for_wal(now, backlog);
 }
 
-bool Schedule::is_for_wal(const Backlog& backlog) const {
-  return !backlog.is_requested && log_bytes_ < options_.urgent_log_bytes &&
-         backlog.entries < options_.entries_max;
+bool Schedule::is_for_wal(TimePoint now, const Backlog& backlog) const {
+  return !backlog.is_requested && !wants_for_log(now, backlog);
+}
+
+bool Schedule::wants_for_log(TimePoint now, const Backlog& backlog) const {
+  if (log_bytes_ >= options_.urgent_log_bytes) return true;
+  if (options_.replay_max > Nanos(0) && replay_takes_ >= options_.replay_max) return true;
+  return now >= next_check_ && now - taken_at_ >= options_.entries_count_after &&
+         backlog.entries >= options_.entries_max;
+}
+
+bool Schedule::wants_for_wal(TimePoint now, const Backlog& backlog) const {
+  if (options_.wal_bytes_max == 0) return false;
+  if (backlog.wal_bytes >= std::max(options_.urgent_wal_bytes, wal_share())) return true;
+  return now >= next_check_ && now - taken_at_ >= options_.wal_counts_after &&
+         backlog.wal_bytes >= options_.wal_bytes_max;
 }
 
 bool Schedule::advance(TimePoint now) {
@@ -27,15 +35,8 @@ bool Schedule::advance(TimePoint now) {
   return is_new_interval;
 }
 
-std::uint64_t Schedule::grown_wal_bytes() const {
-  const bool has_grown =
-      options_.grown_replay_max > Nanos(0) && grown_wal_bytes_ > options_.urgent_wal_bytes;
-  return has_grown ? grown_wal_bytes_ : 0;
-}
-
-std::uint64_t Schedule::urgent_wal_bytes() const {
-  if (replay_takes_ >= options_.grown_replay_max) return options_.urgent_wal_bytes;
-  return std::max(options_.urgent_wal_bytes, grown_wal_bytes_);
+std::uint64_t Schedule::wal_share() const {
+  return options_.replay_max > Nanos(0) && wal_share_ > options_.urgent_wal_bytes ? wal_share_ : 0;
 }
 
 }  // namespace rqlite::snapshot

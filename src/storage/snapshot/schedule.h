@@ -11,8 +11,15 @@ namespace rqlite::snapshot {
 
 // Decides when the next snapshot begins.
 //
-// The usual thresholds are checked once in each interval. A request, or a backlog that a restart
-// would take long to replay, does not wait for that.
+// Each snapshot writes all pages that have changed, so fewer snapshots write fewer bytes. At every
+// load, one begins when:
+//
+//   - somebody requests it
+//   - a restart would replay for `replay_max`, or read `urgent_log_bytes` of the log
+//   - the WAL has outgrown its share of memory and disk
+//   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the last snapshot is some
+//     minutes old. These are the thresholds of the flags, and are checked once in each `interval`.
+//     If the operator has set one, its age is 0
 //
 // Has no thread, lock or clock: the caller passes the time. Not thread-safe.
 class Schedule {
@@ -26,11 +33,14 @@ class Schedule {
 
   // `options` must outlive *this.
   Schedule(const SnapshotOptions& options, TimePoint now)
-      : options_(options), next_check_(later(now, options.interval)), due_(next_check_) {}
+      : options_(options),
+        next_check_(later(now, options.interval)),
+        due_(next_check_),
+        taken_at_(now) {}
 
   [[nodiscard]] bool wants_snapshot(TimePoint now, const Backlog& backlog) const;
   // Whether a wanted snapshot is due only to the WAL's size.
-  [[nodiscard]] bool is_for_wal(const Backlog& backlog) const;
+  [[nodiscard]] bool is_for_wal(TimePoint now, const Backlog& backlog) const;
 
   // When to ask again if nothing is applied.
   [[nodiscard]] TimePoint due() const { return due_; }
@@ -45,27 +55,33 @@ class Schedule {
     replay_takes_ += took;
   }
   [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
-  void note_begun() {
+  void note_begun() { log_bytes_ = 0; }
+  void note_taken(TimePoint now) {
+    replay_takes_ = {};
+    taken_at_ = now;
+  }
+  void note_new_files() {
     log_bytes_ = 0;
     replay_takes_ = {};
   }
-  void note_new_files() { log_bytes_ = 0; }
 
-  // See Snapshotter::let_wal_grow().
-  void let_wal_grow(std::uint64_t bytes) { grown_wal_bytes_ = bytes; }
-  // The size that the WAL may grow to; 0 unless that exceeds the usual size.
-  [[nodiscard]] std::uint64_t grown_wal_bytes() const;
+  // See Snapshotter::set_wal_share().
+  void set_wal_share(std::uint64_t bytes) { wal_share_ = bytes; }
+  // 0 unless it counts, and exceeds `urgent_wal_bytes`.
+  [[nodiscard]] std::uint64_t wal_share() const;
 
  private:
-  [[nodiscard]] std::uint64_t urgent_wal_bytes() const;
+  [[nodiscard]] bool wants_for_log(TimePoint now, const Backlog& backlog) const;
+  [[nodiscard]] bool wants_for_wal(TimePoint now, const Backlog& backlog) const;
 
   const SnapshotOptions& options_;
   TimePoint next_check_;
   TimePoint due_;
   TimePoint not_before_;
+  TimePoint taken_at_;           // the last snapshot, or else the start
   std::uint64_t log_bytes_ = 0;  // applied since the last snapshot began
-  Nanos replay_takes_{0};        // the time that applying them took
-  std::uint64_t grown_wal_bytes_ = 0;
+  Nanos replay_takes_{0};        // the time for the entries since the last one was taken
+  std::uint64_t wal_share_ = 0;
 };
 
 }  // namespace rqlite::snapshot

@@ -83,7 +83,7 @@ Status Snapshotter::keep_within(std::uint64_t wal_bytes, std::uint64_t log_bytes
 }
 
 Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
-  return checkpointer_.take_view(index, 2 * schedule_.grown_wal_bytes());
+  return checkpointer_.take_view(index, 2 * schedule_.wal_share());
 }
 
 Status Snapshotter::poll(const AppliedState& applied) {
@@ -111,7 +111,7 @@ Status Snapshotter::poll_idle(const AppliedState& applied) {
   if (!wanted) return {};
   attempt_ = {.began = deps_.clock.now(),
               .sync_time_before = checkpointer_.sync_time(),
-              .is_for_wal = schedule_.is_for_wal(backlog(applied))};
+              .is_for_wal = schedule_.is_for_wal(deps_.clock.now(), backlog(applied))};
   return relocation_.take_due() ? begin_relocation() : begin(applied);
 }
 
@@ -188,13 +188,12 @@ Status Snapshotter::begin(const AppliedState& applied) {
   const bool is_outrun = (attempt_.rounds > options_.rounds_max || is_wal_too_large()) &&
                          attempt_.pace.is_outrun(left);
   if (left <= options_.held_bytes_max || is_outrun) return finish(applied);
-  // With large groups, the next commit changes most pages again, so the first step would only write
-  // them twice.
-  if (left <= 2 * schedule_.grown_wal_bytes()) return finish(applied);
+  if (is_wal_rewritten_ && left <= 2 * schedule_.wal_share()) return finish(applied);
   if (Status status = records_.prepare_intent(applied, intent_); !status.ok())
     return give_up(status);
-  const std::uint64_t unpaced =
-      attempt_.rounds > options_.rounds_max ? 0 : options_.unpaced_wal_bytes_max;
+  const std::uint64_t unpaced = attempt_.rounds > options_.rounds_max
+                                    ? 0
+                                    : schedule_.wal_share() + options_.unpaced_wal_bytes_max;
   attempt_.pace.begin_run(deps_.clock.now(), left, unpaced - std::min(unpaced, intent_.wal_bytes));
   phase_ = Phase::kSyncingWal;
   job_.start(deps_.helper, [this] {
@@ -247,6 +246,7 @@ void Snapshotter::note_taken(TimePoint start) {
   counters_.taken++;
   if (attempt_.is_for_wal) counters_.taken_for_wal++;
   const TimePoint now = deps_.clock.now();
+  schedule_.note_taken(now);
   counters_.last_hold_ns = (now - start).count();
   counters_.last_took_ns = (now - attempt_.began).count();
   counters_.last_sync_ns = (checkpointer_.sync_time() - attempt_.sync_time_before).count();
@@ -303,7 +303,7 @@ void Snapshotter::pace_writes() {
 }
 
 bool Snapshotter::is_wal_too_large() const {
-  return wal_bytes_now() / 2 > options_.unpaced_wal_bytes_max;
+  return wal_bytes_now() > schedule_.wal_share() + 2 * options_.unpaced_wal_bytes_max;
 }
 
 void Snapshotter::held_for(Nanos time) {

@@ -100,9 +100,13 @@ class Snapshotter {
   // The caller should apply no entry before this time; see Pace. It changes with each poll().
   [[nodiscard]] TimePoint writes_resume_at() const { return writes_resume_at_; }
 
-  // Raises `urgent_wal_bytes` to `bytes` until the next call, within `grown_replay_max`. Snapshots
-  // then leave out their first step.
-  void let_wal_grow(std::uint64_t bytes) { schedule_.let_wal_grow(bytes); }
+  // The WAL may have this size before it starts a snapshot. `is_rewritten`: each commit changes
+  // most of its pages again, so that the first step would only write them twice. Both hold until
+  // the next call.
+  void set_wal_share(std::uint64_t bytes, bool is_rewritten) {
+    schedule_.set_wal_share(bytes);
+    is_wal_rewritten_ = is_rewritten;
+  }
   [[nodiscard]] std::uint64_t wal_bytes_now() const { return checkpointer_.wal_bytes_now(); }
 
   // Requests a snapshot of everything applied so far. `done` is called on the apply thread.
@@ -226,7 +230,8 @@ class Snapshotter {
   // Used only on the apply thread.
   Phase phase_ = Phase::kIdle;
   Attempt attempt_;
-  bool disk_full_ = false;    // at the last attempt
+  bool disk_full_ = false;  // at the last attempt
+  bool is_wal_rewritten_ = false;
   bool empties_wal_ = false;  // within keep_within()
   TimePoint writes_resume_at_;
   TimePoint paused_since_;           // if that is in the future

@@ -383,7 +383,7 @@ TEST_F(SpoolerTest, CorruptRecordFailsInItsPlace) {
     restart();
     cluster.executed.clear();
     Names names = push_without_leader(12);
-    wait(100ms);
+    wait(1100ms);  // until the header names the last record
     for (const std::size_t i : {8, 11}) corrupt(std::exchange(names[i], "(lost from the spool)"));
     if (restarts) restart();
     settle();

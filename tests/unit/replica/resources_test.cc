@@ -85,6 +85,19 @@ TEST(ResourcesTest, TentativeBudgetLeavesTheWalWhatAVacuumDoesNotNeed) {
   }
 }
 
+TEST(ResourcesTest, WalHasAnEighthOfMemoryAndDiskAndLessWhileSpaceIsShort) {
+  const auto share = [](std::uint64_t memory_bytes, std::uint64_t free_bytes, bool blocks = false) {
+    return Resources{
+        .memory_bytes = memory_bytes, .free_bytes = free_bytes, .database_bytes = kGiga / 8}
+        .wal_share(blocks);
+  };
+  EXPECT_EQ(share(100 * kGiga, 100 * kGiga), 512U << 20);
+  EXPECT_EQ(share(kGiga, 100 * kGiga), kGiga / 8);
+  EXPECT_EQ(share(100 * kGiga, kGiga), kGiga / 8);
+  EXPECT_LT(share(100 * kGiga, kGiga / 5 * 4), kGiga / 64);
+  EXPECT_EQ(share(100 * kGiga, kGiga / 5 * 4, /*blocks=*/true), kGiga / 10);
+}
+
 TEST(ResourcesTest, SpaceIsShortUnlessAllPagesFitBesideTheBudget) {
   Resources node = kUsualNode;
   node.database_bytes = 16 * kGiga;

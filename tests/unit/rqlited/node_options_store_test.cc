@@ -37,6 +37,21 @@ TEST(StoreOptionsTest, ZeroMeansTheUsual) {
   EXPECT_EQ(store->asked.snapshot_threshold, 0u);
 }
 
+TEST(StoreOptionsTest, SnapshotFlagsWinWhereTheyAreSet) {
+  const auto rules_with = [](bool Options::* is_set) {
+    Options options;
+    if (is_set != nullptr) options.*is_set = true;
+    const snapshot::SnapshotOptions snapshots = store_options(options)->snapshots;
+    return std::vector{snapshots.replay_max, snapshots.entries_count_after,
+                       snapshots.wal_counts_after};
+  };
+  using Times = std::vector<Nanos>;
+  EXPECT_EQ(rules_with(nullptr), (Times{2s, 10min, 10min}));
+  EXPECT_EQ(rules_with(&Options::has_raft_snap), (Times{2s, 0s, 10min}));
+  EXPECT_EQ(rules_with(&Options::has_raft_snap_wal_size), (Times{0s, 10min, 0s}));
+  EXPECT_EQ(rules_with(&Options::has_raft_snap_int), (Times{2s, 0s, 0s}));
+}
+
 TEST(StoreOptionsTest, FlagValuesAreUsed) {
   Options options;
   options.raft_heartbeat_timeout = 2s;

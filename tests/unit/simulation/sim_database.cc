@@ -176,7 +176,11 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   options.held_outcomes_bytes_max = random.below(2000);
   options.unsynced_wal_bytes_max = 1 + random.below(1'000'000);
   options.unsynced_main_bytes_max = 1 + random.below(100'000);
-  if (grows_wal(id_)) options.urgent_wal_bytes = kSmallWalBytes;
+  if (grows_wal(id_)) {
+    options.urgent_wal_bytes = kSmallWalBytes;
+    options.replay_max = std::chrono::seconds(2);
+    options.entries_count_after = std::chrono::milliseconds(random.below(1000));
+  }
   if (world_.has_transactions) {
     // Many views see a checkpoint. Some are lost, and the WAL's file is cut under others.
     options.entries_max = 5 + random.below(30);
@@ -308,7 +312,8 @@ Status SimDatabase::work() {
   limit_sqlite_memory(std::exchange(allocations_left_, std::nullopt));
   if (grows_wal(id_)) {
     const auto seconds = world_.clock.now().time_since_epoch() / std::chrono::seconds(1);
-    snapshotter_->let_wal_grow(static_cast<std::uint64_t>(seconds % 3) * 2 * kSmallWalBytes);
+    snapshotter_->set_wal_share(static_cast<std::uint64_t>(seconds % 3) * 2 * kSmallWalBytes,
+                                /*is_rewritten=*/seconds % 2 == 0);
   }
   if (is_short_of_space(id_)) finish_helper();  // which it would wait for
   pass_on();

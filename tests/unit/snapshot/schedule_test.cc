@@ -15,8 +15,8 @@ class SnapshotScheduleTest : public ::testing::Test {
     return schedule_.wants_snapshot(TimePoint(at), backlog);
   }
 
-  const SnapshotOptions options_{
-      .entries_max = 5, .wal_bytes_max = 10, .interval = 10s, .urgent_wal_bytes = 100};
+  SnapshotOptions options_{
+      .urgent_wal_bytes = 100, .entries_max = 5, .wal_bytes_max = 10, .interval = 10s};
   Schedule schedule_{options_, TimePoint()};
 };
 
@@ -37,12 +37,35 @@ TEST_F(SnapshotScheduleTest, RequestWaitsOnlyAfterAFailedAttempt) {
   EXPECT_TRUE(wants(1s, requested));
 }
 
-TEST_F(SnapshotScheduleTest, WalGrowsOnlyWhileTheReplayStaysShort) {
-  schedule_.let_wal_grow(1000);
-  EXPECT_FALSE(wants(1h, {.entries = 1, .wal_bytes = 999}));
-  EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 1000}));
-  schedule_.note_applied(1, options_.grown_replay_max);
+TEST_F(SnapshotScheduleTest, EachUsualThresholdWaitsForItsAge) {
+  options_.entries_count_after = 5min;
+  options_.wal_counts_after = 10min;
+  schedule_.note_taken(TimePoint(1h));
+  EXPECT_FALSE(wants(1h + 299s, {.entries = 5, .wal_bytes = 99}));
+  EXPECT_TRUE(wants(1h + 5min, {.entries = 5}));
+  EXPECT_FALSE(wants(1h + 599s, {.entries = 4, .wal_bytes = 99}));
+  EXPECT_TRUE(wants(1h + 10min, {.entries = 4, .wal_bytes = 10}));
+  EXPECT_FALSE(wants(24h, {.entries = 4, .wal_bytes = 9}));
+}
+
+TEST_F(SnapshotScheduleTest, WalGrowsToItsShareUnlessTheOperatorHasSetItsSize) {
+  schedule_.set_wal_share(1000);
   EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 100}));
+  options_.replay_max = 2s;
+  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 999}));
+  EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 1000}));
+}
+
+TEST_F(SnapshotScheduleTest, LongReplayWantsASnapshotUntilOneIsTaken) {
+  options_.replay_max = 2s;
+  schedule_.note_applied(1, 1999ms);
+  EXPECT_FALSE(wants(0s, {.entries = 1}));
+  schedule_.note_applied(1, 1ms);
+  schedule_.note_begun();
+  schedule_.retry_at(TimePoint(1s));
+  EXPECT_TRUE(wants(1s, {.entries = 1}));
+  schedule_.note_taken(TimePoint(1s));
+  EXPECT_FALSE(wants(1s, {.entries = 1}));
 }
 
 }  // namespace

@@ -472,6 +472,7 @@ TEST(SnapshotterWalTest, SecondNameIsUsedIfTheWalIsTooShort) {
 
 TEST_F(SnapshotterTest, WalGrowsOnlyWhileARestartStaysShort) {
   MachineOnDisk::Options options = in_two_steps();
+  options.snapshots.replay_max = std::chrono::seconds(2);
   options.snapshots.urgent_wal_bytes = 64 * 1024;
   MachineOnDisk machine(files_, options);
   ASSERT_TRUE(machine.open().ok());
@@ -479,12 +480,12 @@ TEST_F(SnapshotterTest, WalGrowsOnlyWhileARestartStaysShort) {
   ASSERT_TRUE(
       machine.writer().connection().execute("CREATE TABLE large AS SELECT zeroblob(100000)").ok());
   Snapshotter& snapshotter = machine.snapshotter();
-  snapshotter.let_wal_grow(1 << 20);
+  snapshotter.set_wal_share(1 << 20, /*is_rewritten=*/true);
   ASSERT_TRUE(snapshotter.poll(machine.machine().now()).ok());
   EXPECT_TRUE(snapshotter.is_idle());
   EXPECT_EQ(machine.snapshot_index(), 0U);
 
-  snapshotter.note_applied(0, options.snapshots.grown_replay_max);
+  snapshotter.note_applied(0, options.snapshots.replay_max);
   ASSERT_TRUE(snapshotter.poll(machine.machine().now()).ok());
   EXPECT_EQ(machine.snapshot_index(), 1U);
 }

@@ -10,7 +10,7 @@
 namespace rqlite::replica {
 
 // Recognizes a heavy load of rows with random keys. Its commits change the same pages again and
-// again, so a snapshot of a large WAL copies hardly more than that of a small one.
+// again, so they gain from being late, and no snapshot can copy the pages beside them.
 //
 // Has no thread, lock or clock: the caller passes the time. Not thread-safe.
 class ScatteredLoad {

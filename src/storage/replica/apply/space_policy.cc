@@ -64,9 +64,7 @@ void SpacePolicy::rescale() {
   const bool is_heavy = load_.is_heavy(now);
   // Otherwise the capacity of a queue bounds what waits for a stuck writer.
   in_flight_bytes_max_ = is_heavy ? resources_.in_flight_bytes_max() : 0;
-  constexpr std::uint64_t kWalBytesMax = 512 << 20;
-  const std::uint64_t headroom = std::min(resources_.memory_bytes, resources_.usable_bytes());
-  snapshotter_.let_wal_grow(is_heavy ? std::min(headroom / 8, kWalBytesMax) : 0);
+  snapshotter_.set_wal_share(resources_.wal_share(is_heavy), is_heavy);
 }
 
 void SpacePolicy::release_idle_cache(TimePoint now) {

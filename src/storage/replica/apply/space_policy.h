@@ -18,9 +18,8 @@ namespace rqlite::replica {
 
 // Fits the WAL, the writer's cache and the batches in flight to this node's free space and load.
 //
-// On a nearly full disk it keeps the WAL small. Under a ScatteredLoad it lets the WAL
-// grow to 512 MiB, as far as memory and disk allow. The cache keeps its memory only while the
-// writer is busy. No result of a write depends on it, so members may decide differently.
+// On a nearly full disk it keeps the WAL small. The cache keeps its memory only while the writer is
+// busy. No result of a write depends on it, so members may decide differently.
 //
 // Threads: that of the Machine, unless a method says otherwise.
 class SpacePolicy {

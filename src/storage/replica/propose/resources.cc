@@ -115,6 +115,15 @@ std::uint64_t Resources::wal_bytes_beside(std::uint64_t budget) const {
   return std::max(wal_bytes_max(), std::min(less(usable_bytes(), needed), spare_wal_bytes(*this)));
 }
 
+std::uint64_t Resources::wal_share(bool blocks_writer) const {
+  constexpr std::uint64_t kBytesMax = 512 << 20;
+  const std::uint64_t share = std::min(std::min(memory_bytes, usable_bytes()) / 8, kBytesMax);
+  Resources beside_it = *this;
+  beside_it.free_bytes = usable_bytes() - share;
+  if (blocks_writer || !beside_it.is_short_of_space()) return share;
+  return std::min(share, beside_it.wal_bytes_max() / 2);
+}
+
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The batch takes space in the log, and has a budget in any case.
   return free_bytes < kAmpleCopies * database_bytes + DiskSpace::kReserveBytesMin +

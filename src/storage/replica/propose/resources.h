@@ -72,6 +72,10 @@ struct Resources {
   [[nodiscard]] std::uint64_t tentative_budget(std::size_t batch_bytes) const;
   [[nodiscard]] std::uint64_t wal_bytes_beside(std::uint64_t budget) const;
 
+  // The size from which the WAL starts a snapshot. Unless that `blocks_writer` anyway, it begins
+  // well before a lack of space would force one that does.
+  [[nodiscard]] std::uint64_t wal_share(bool blocks_writer) const;
+
   [[nodiscard]] std::uint64_t reserve_bytes() const {
     return DiskSpace::reserve_for(database_bytes);
   }
