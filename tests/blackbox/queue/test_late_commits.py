@@ -1,6 +1,10 @@
 """Under scattered writes, many batches share a commit."""
 
+import contextlib
+import http.client
 import itertools
+import json
+import threading
 
 import pytest
 
@@ -84,3 +88,38 @@ def test_plain_write_follows_all_queued_rows(start_node):
     load_until_late(node, numbers)
     node.client.must("INSERT INTO seen SELECT count(n) FROM t")
     assert node.client.value("SELECT count FROM seen") == next(numbers)
+
+
+@pytest.mark.slow
+@pytest.mark.heavy
+def test_large_and_small_senders_keep_their_orders_across_a_kill(start_node):
+    """Small requests pass the large ones that wait for admission."""
+    node = start_node()
+    node.client.must("CREATE TABLE t(sender, n, a DEFAULT (randomblob(16)) UNIQUE)")
+    acknowledged = {}
+
+    def send(sender, rows):
+        client = node.new_client()
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            for first in itertools.count(step=rows):
+                body = [{"sender": sender, "n": n} for n in range(first, first + rows)]
+                assert client.send("POST", "/db/rows/t", json.dumps(body)).status == 200
+                acknowledged[sender] = first + rows
+
+    sizes = [10_000, 10_000, 10_000, 500, 1, 1]
+    senders = [threading.Thread(target=send, args=each) for each in enumerate(sizes)]
+    for each in senders:
+        each.start()
+    try:
+        eventually(lambda: len(acknowledged) == len(sizes) and acknowledged[0] >= 100_000 and
+                   node.client.queue_report()["waiting_for_room"], within=120)
+    finally:
+        node.kill()
+        for each in senders:
+            each.join()
+    node.start()
+    assert node.client.queue("[]", "wait", timeout="2m").status == 200
+    for sender, rows in enumerate(sizes):
+        stored = node.client.column("SELECT n FROM t WHERE sender = ? ORDER BY rowid", sender)
+        assert stored == list(range(len(stored)))
+        assert len(stored) - acknowledged[sender] in (0, rows)
