@@ -19,7 +19,7 @@ void add_spool_metrics(MetricsText& text, const queue::Report& report) {
   text.gauge("rqlite_queue_spool_max_bytes", "Maximum size of the spool; 0 if it is disabled.",
              report.spool_bytes_max);
   text.counter("rqlite_queue_spool_syncs_total",
-               "Syncs of the spool, for requests that were not applied within 100 ms.",
+               "Syncs of the spool, for requests that were not applied within the sync interval.",
                report.spool_syncs);
   text.counter("rqlite_queue_unspooled_requests_total",
                "Requests that the spool could not take, so that their clients had to wait.",
