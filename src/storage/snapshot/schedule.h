@@ -17,6 +17,8 @@ namespace rqlite::snapshot {
 //   - somebody requests it
 //   - a restart would replay for `replay_max`, or read `urgent_log_bytes` of the log
 //   - the WAL has outgrown its share of memory and disk
+//   - transactions have copied as many bytes of the WAL's index as the WAL has. Each copies all of
+//     it, so a large WAL would halve their rate
 //   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the last snapshot is some
 //     minutes old. These are the thresholds of the flags, and are checked once in each `interval`.
 //     If the operator has set one, its age is 0
@@ -54,10 +56,12 @@ class Schedule {
     log_bytes_ += bytes;
     replay_takes_ += took;
   }
+  void note_view(std::size_t index_bytes) { view_bytes_ += index_bytes; }
   [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
   void note_begun() { log_bytes_ = 0; }
   void note_taken(TimePoint now) {
     replay_takes_ = {};
+    view_bytes_ = 0;
     taken_at_ = now;
   }
   void note_new_files() {
@@ -78,9 +82,10 @@ class Schedule {
   TimePoint next_check_;
   TimePoint due_;
   TimePoint not_before_;
-  TimePoint taken_at_;           // the last snapshot, or else the start
-  std::uint64_t log_bytes_ = 0;  // applied since the last snapshot began
-  Nanos replay_takes_{0};        // the time for the entries since the last one was taken
+  TimePoint taken_at_;            // the last snapshot, or else the start
+  std::uint64_t log_bytes_ = 0;   // applied since the last snapshot began
+  Nanos replay_takes_{0};         // the time for the entries since the last one was taken
+  std::uint64_t view_bytes_ = 0;  // copied since then
   std::uint64_t wal_share_ = 0;
 };
 

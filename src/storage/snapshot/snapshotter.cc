@@ -83,7 +83,9 @@ Status Snapshotter::keep_within(std::uint64_t wal_bytes, std::uint64_t log_bytes
 }
 
 Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
-  return checkpointer_.take_view(index, 2 * schedule_.wal_share());
+  Result<std::unique_ptr<View>> view = checkpointer_.take_view(index, 2 * schedule_.wal_share());
+  if (view.ok() && !is_wal_rewritten_) schedule_.note_view((*view)->wal_index().size());
+  return view;
 }
 
 Status Snapshotter::poll(const AppliedState& applied) {

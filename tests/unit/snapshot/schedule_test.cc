@@ -56,6 +56,17 @@ TEST_F(SnapshotScheduleTest, WalGrowsToItsShareUnlessTheOperatorHasSetItsSize) {
   EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 1000}));
 }
 
+TEST_F(SnapshotScheduleTest, ManyViewsKeepTheWalSmall) {
+  options_.replay_max = 2s;
+  schedule_.set_wal_share(1000);
+  schedule_.note_view(200);
+  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 99}));
+  EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 200}));
+  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 201}));
+  schedule_.note_taken(TimePoint());
+  EXPECT_FALSE(wants(0s, {.entries = 1, .wal_bytes = 200}));
+}
+
 TEST_F(SnapshotScheduleTest, LongReplayWantsASnapshotUntilOneIsTaken) {
   options_.replay_max = 2s;
   schedule_.note_applied(1, 1999ms);
