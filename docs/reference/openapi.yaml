@@ -2690,6 +2690,14 @@ components:
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         error: {type: string}
         hint: {type: string}
+    Sender:
+      type: object
+      required: [user, requests, rows, failed_requests]
+      properties:
+        user: {type: string}
+        requests: {type: integer}
+        rows: {type: integer}
+        failed_requests: {type: integer}
     Queue:
       type: object
       required: [depth, capacity]
@@ -2718,6 +2726,25 @@ components:
               user: {type: string, description: "Absent for unnamed senders, and beyond the 100 largest groups."}
               rows: {type: integer, description: Each statement counts as one.}
               dead_letters: {type: integer}
+        accepted_requests: {type: integer, description: Since the node's start.}
+        executed_requests: {type: integer, description: "Of those, with or without an error."}
+        senders:
+          type: object
+          description: The requests that were executed in the last `seconds`. Absent if none had a user.
+          properties:
+            seconds: {type: integer}
+            users: {type: integer}
+            requests: {type: integer}
+            rows: {type: integer, description: Each statement counts as one.}
+            failed_requests: {type: integer}
+            busiest:
+              type: array
+              description: The users with at least a hundredth of the rows.
+              items: {$ref: "#/components/schemas/Sender"}
+            failing:
+              type: array
+              description: The 20 users with the most failed requests.
+              items: {$ref: "#/components/schemas/Sender"}
         last_dead_letter: {type: string, description: Its sequence number.}
         in_flight: {type: integer, description: Requests in batches that were sent.}
         waiting_for_room: {type: integer, description: Requests that wait for free capacity.}

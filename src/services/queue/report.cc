@@ -55,6 +55,7 @@ void Counts::count_sent(const Batch& batch, TimePoint now) {
 
 void Counts::count_completed(const Pipeline::CompletedBatch& completed) {
   batches++;
+  executed_requests += completed.requests.size();
   for (const Request& each : completed.requests) statements_applied += each.statements;
   commit_seconds.add(seconds_of(completed.took));
   for (const command::RequestResult& each : completed.outcome.results) {

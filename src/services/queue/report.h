@@ -27,8 +27,9 @@ struct Counts {
   void count_completed(const Pipeline::CompletedBatch& completed);
   void count_failure(Code why);
 
-  std::uint64_t requests = 0;  // accepted
-  std::uint64_t batches = 0;   // applied
+  std::uint64_t requests = 0;           // accepted
+  std::uint64_t executed_requests = 0;  // of those, with or without an error
+  std::uint64_t batches = 0;            // applied
   std::array<std::uint64_t, kFlushReasons> flushes{};
   std::uint64_t statements_accepted = 0;
   std::uint64_t statements_sent = 0;     // in sent batches, without retries

@@ -18,6 +18,7 @@
 #include "services/queue/pacing/execution_cost.h"
 #include "services/queue/pacing/pipeline.h"
 #include "services/queue/report.h"
+#include "services/queue/sender_counts.h"
 #include "services/queue/sequence_numbers.h"
 #include "services/queue/spool/spooler.h"
 #include "storage/replica/write.h"
@@ -141,6 +142,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   // Precondition: it has a spooler.
   [[nodiscard]] DeadLetters& dead_letters() { return spooler_->dead_letters(); }
   [[nodiscard]] Report report() EXCLUDES(mutex_);
+  [[nodiscard]] SenderCounts::Report senders() { return senders_.report(clock_.now()); }
   [[nodiscard]] const Batcher::Limits& limits() const { return limits_.waiting; }
 
  private:
@@ -210,6 +212,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   const std::unique_ptr<Spooler> spooler_;  // may be null; its locks come after mutex_
   Spool& spool_;
 
+  SenderCounts senders_{clock_.now()};
   std::atomic<bool> is_idle_{true};  // changes under mutex_
 
   Mutex mutex_;

@@ -113,6 +113,7 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
 
 void WriteQueue::finish_answers(CompletedBatch answers) {
   auto& [requests, outcome, took, bytes] = answers.completed;
+  senders_.note(requests, outcome.results, clock_.now());
   for (std::size_t i = 0; i < requests.size(); i++) {
     if (!requests[i].waiter) continue;
     const std::uint64_t own = outcome.results[i].index;

@@ -165,12 +165,42 @@ JsonTree dead_letter_summary(const queue::LetterSummary::Groups& groups) {
   return JsonTree::array(std::move(list));
 }
 
+void add_count(JsonTree& to, const queue::SenderCounts::Count& count) {
+  to["requests"] = count.requests;
+  to["rows"] = count.rows;
+  to["failed_requests"] = count.failed_requests;
+}
+
+JsonTree sender_list(const std::vector<queue::SenderCounts::Sender>& senders) {
+  std::vector<JsonTree> list;
+  for (const auto& [user, count] : senders) {
+    JsonTree& sender = list.emplace_back(JsonTree::record());
+    sender["user"] = user;
+    add_count(sender, count);
+  }
+  return JsonTree::array(std::move(list));
+}
+
+JsonTree senders_of(const queue::SenderCounts::Report& report) {
+  JsonTree tree = JsonTree::record();
+  tree["seconds"] = std::chrono::ceil<std::chrono::seconds>(report.period).count();
+  tree["users"] = report.users;
+  add_count(tree, report.all);
+  tree["busiest"] = sender_list(report.busiest);
+  tree["failing"] = sender_list(report.failing);
+  return tree;
+}
+
 Bytes own_queue_json(LocalNode& node) {
   queue::WriteQueue& queue = *node.queue();
   const queue::Report report = queue.report();
   JsonTree tree = monitoring::queue_statistics(report, queue.limits());
   tree["capacity"] = queue.limits().capacity;
   tree["waiting_for_room"] = report.waiting_for_room;
+  tree["accepted_requests"] = report.requests;
+  tree["executed_requests"] = report.executed_requests;
+  if (const queue::SenderCounts::Report senders = queue.senders(); senders.users > 0)
+    tree["senders"] = senders_of(senders);
   tree["accepted"] = report.accepted;
   tree["persisted"] = report.persisted;
   tree["oldest_age"] = format_duration(report.oldest_age);
