@@ -178,6 +178,7 @@ paths:
         - $ref: "#/components/parameters/to"
         - $ref: "#/components/parameters/letter_user"
         - $ref: "#/components/parameters/letter_table"
+        - $ref: "#/components/parameters/letter_error"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/limit"
       responses:
@@ -202,6 +203,7 @@ paths:
         - $ref: "#/components/parameters/to"
         - $ref: "#/components/parameters/letter_user"
         - $ref: "#/components/parameters/letter_table"
+        - $ref: "#/components/parameters/letter_error"
         - $ref: "#/components/parameters/force"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/all_nodes"
@@ -234,6 +236,7 @@ paths:
         - $ref: "#/components/parameters/to"
         - $ref: "#/components/parameters/letter_user"
         - $ref: "#/components/parameters/letter_table"
+        - $ref: "#/components/parameters/letter_error"
         - $ref: "#/components/parameters/node"
       responses:
         "200":
@@ -2092,6 +2095,11 @@ components:
       name: user
       in: query
       description: Only the dead letters of this user.
+      schema: {type: string, minLength: 1}
+    letter_error:
+      name: error
+      in: query
+      description: Only the dead letters with this error, as `dead_letter_summary` has it.
       schema: {type: string, minLength: 1}
     letter_table:
       name: table

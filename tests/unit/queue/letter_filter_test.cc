@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+
 #include "queue/queue_fixture.h"
 
 namespace rqlite::queue {
@@ -17,6 +19,15 @@ TEST(LetterFilter, NeedsBothTheUserAndTheTable) {
     EXPECT_TRUE(filter.selects_whole(letter)) << filter.user << filter.table;
   for (const LetterFilter& filter : {LetterFilter{"Ann", ""}, {"bob", "logs"}, {"ann", "log"}})
     EXPECT_FALSE(filter.selects_part_of(letter)) << filter.user << filter.table;
+}
+
+TEST(LetterFilter, ErrorMustBeEqualAsFarAsTheSummaryShowsIt) {
+  DeadLetter letter = letter_of_ann("DELETE FROM ab");
+  letter.error = "no such table: ab";
+  EXPECT_TRUE(LetterFilter{.error = "no such table: ab"}.selects_whole(letter));
+  EXPECT_FALSE(LetterFilter{.error = "no such table: a"}.selects_part_of(letter));
+  letter.error = std::string(1000, 'e');
+  EXPECT_TRUE(LetterFilter{.error = std::string(kGroupTextBytesMax, 'e')}.selects_whole(letter));
 }
 
 TEST(LetterFilter, TableSelectsOnlyAPartOfALetterThatDoesMore) {

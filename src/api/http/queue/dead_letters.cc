@@ -42,22 +42,23 @@ struct LetterSelection {
 };
 
 Result<queue::LetterFilter> filter_of(const net::Parameters& parameters) {
-  for (const std::string name : {"user", "table"}) {
+  for (const std::string name : {"user", "table", "error"}) {
     // An unset variable in a script must not select all letters.
     const std::vector<std::string_view> values = parameters.all(name);
     if (values.size() > 1 || (values.size() == 1 && values.front().empty())) {
-      return invalid(name + " must be one name");
+      return invalid(name + (name == "error" ? " must be one text" : " must be one name"));
     }
   }
   return queue::LetterFilter{std::string(parameters.text("user", "")),
-                             std::string(parameters.text("table", ""))};
+                             std::string(parameters.text("table", "")),
+                             std::string(parameters.text("error", ""))};
 }
 
 bool is_for_all_nodes(const net::Request& request) {
   return request.parameters.has("all") && !request.parameters.has("node");
 }
 
-// Release 0.7.0 ignores `user` and `table`, and would take all of its letters.
+// Release 0.7.0 ignores the filter, and would take all of its letters.
 Status may_ask_others(LocalNode& node, const queue::LetterFilter& filter) {
   if (filter.selects_all()) return {};
   return requests::has_level(node.member(), command::kEighthLevel)
@@ -74,7 +75,7 @@ Result<LetterSelection> select_letters(const net::Request& request) {
   };
   // A mistyped selection would discard more than its sender wants.
   if (const auto unknown = parameters.first_other_than(
-          {"all", "force", "from", "limit", "node", "pretty", "redirect", "retries",
+          {"all", "error", "force", "from", "limit", "node", "pretty", "redirect", "retries",
            "sequence_number", "table", "timeout", "timings", "to", "user"});
       unknown && request.method == "DELETE") {
     return invalid("nothing is removed: the parameter " + json_string(*unknown) + " is unknown");
@@ -247,6 +248,7 @@ void resend_letters(LocalNode& node, const net::Request& request, const LetterSe
                                   options.forces ? "&force" : "");
   if (!options.filter.user.empty()) query += "&user=" + percent_encode(options.filter.user);
   if (!options.filter.table.empty()) query += "&table=" + percent_encode(options.filter.table);
+  if (!options.filter.error.empty()) query += "&error=" + percent_encode(options.filter.error);
   ask_other_nodes(node, request, query, kRemoteResendTimeout, respond);
 }
 

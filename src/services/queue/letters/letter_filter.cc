@@ -42,6 +42,8 @@ std::string written_table(std::string_view statement) {
 
 bool LetterFilter::selects_part_of(const DeadLetter& letter) const {
   if (!user.empty() && letter.user().name != user) return false;
+  const auto start = [](std::string_view text) { return text.substr(0, kGroupTextBytesMax); };
+  if (!error.empty() && start(letter.error) != start(error)) return false;
   return table.empty() || use_of_table(letter, table).writes_it;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -11,12 +12,16 @@ namespace rqlite::queue {
 // otherwise. SQLite could not tell, because the table of a dead letter often does not exist.
 std::string written_table(std::string_view statement);
 
-// Selects dead letters by their sender and their table. An empty text selects all.
+// So much of an error or a table tells two groups of letters apart.
+inline constexpr std::size_t kGroupTextBytesMax = 300;
+
+// Selects dead letters by their sender, table and error. An empty text selects all.
 struct LetterFilter {
   std::string user = {};
   std::string table = {};  // in any case
+  std::string error = {};  // its first kGroupTextBytesMax bytes count
 
-  [[nodiscard]] bool selects_all() const { return user.empty() && table.empty(); }
+  [[nodiscard]] bool selects_all() const { return user.empty() && table.empty() && error.empty(); }
   // Whether any of its statements is selected.
   [[nodiscard]] bool selects_part_of(const DeadLetter& letter) const;
   // Whether all of them are, so that discarding the letter loses no row of another table.

@@ -10,8 +10,6 @@
 namespace rqlite::queue {
 namespace {
 
-constexpr std::size_t kGroupTextBytesMax = 300;
-
 LetterSummary::Group other_errors() { return {"other errors", ""}; }
 
 void add_count(LetterSummary::Count& sum, const LetterSummary::Count& count) {
