@@ -212,8 +212,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   const std::unique_ptr<Spooler> spooler_;  // may be null; its locks come after mutex_
   Spool& spool_;
 
-  SenderCounts senders_{clock_.now()};
-  std::atomic<bool> is_idle_{true};  // changes under mutex_
+  SenderCounts senders_{clock_.now()};  // its lock comes after mutex_
+  std::atomic<bool> is_idle_{true};     // changes under mutex_
 
   Mutex mutex_;
   CondVar changed_;    // next_event() may be earlier, or stopping_ was set

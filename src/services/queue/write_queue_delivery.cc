@@ -90,6 +90,8 @@ WriteQueue::CompletedBatch WriteQueue::begin_answers(Pipeline::CompletedBatch co
       state(now),
       {{requests.size(), completed.bytes}, completed.failures(), completed.was_deferred()}, now);
   completed.outcome.results.resize(requests.size());
+  // Before the spooler takes the failed requests, which have their users' names.
+  senders_.note(requests, completed.outcome.results, now);
   const std::uint64_t first = requests.front().number;
   for (auto each = waiters_.lower_bound(first);
        each != waiters_.end() && each->first <= requests.back().number;
@@ -113,7 +115,6 @@ void WriteQueue::pass_to_spooler(Pipeline::CompletedBatch& completed) {
 
 void WriteQueue::finish_answers(CompletedBatch answers) {
   auto& [requests, outcome, took, bytes] = answers.completed;
-  senders_.note(requests, outcome.results, clock_.now());
   for (std::size_t i = 0; i < requests.size(); i++) {
     if (!requests[i].waiter) continue;
     const std::uint64_t own = outcome.results[i].index;

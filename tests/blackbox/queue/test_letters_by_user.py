@@ -57,6 +57,18 @@ def test_summary_and_log_name_the_users(node):
     node.await_log('1 queued statement of user "ann" failed (see /db/queue): no such table: b')
 
 
+def test_senders_are_counted_with_their_failures(node):
+    assert node.client.send("POST", "/db/execute?queue&wait", ["CREATE TABLE c(v)"], BOB).status == 200
+    senders = node.client.send("GET", "/db/queue", None, ROOT).json["senders"]
+    assert [(each["user"], each["requests"], each["failed_requests"]) for each in senders["failing"]] == [
+        ("ann", 2, 2), ("bob", 2, 1)]
+
+
+def test_error_selects_letters(node):
+    assert left(node, "error=no%20such%20table:%20a") == [("ann", "a"), ("bob", "a")]
+    assert failed(node, "DELETE", f"{EVERY}&error=no%20such%20table").json == {"removed": 0}
+
+
 def test_user_and_table_select_for_listing_resending_and_discarding(node):
     assert left(node, "user=ann&limit=2") == [("ann", "a"), ("ann", "b")]
     assert left(node, "table=A") == [("ann", "a"), ("bob", "a")]
