@@ -35,6 +35,15 @@ export function legendItem(name, value, style) {
 export const number = (value) =>
   value.toLocaleString("en", {notation: "compact", maximumSignificantDigits: 3});
 
+/**
+ * A fraction with four significant digits, or with all before its point. An integer keeps every digit.
+ * @param {unknown} value
+ */
+export function rounded(value) {
+  if (typeof value !== "number" || Number.isInteger(value)) return String(value ?? "NULL");
+  return String(Math.abs(value) >= 1000 ? Math.round(value) : Number(value.toPrecision(4)));
+}
+
 export function seconds(value) {
   if (value === 0) return "0";
   const [scale, unit] = value < 0.001 ? [1e6, "µs"] : value < 1 ? [1e3, "ms"] : [1, "s"];

@@ -3,7 +3,7 @@
 import {startActivity} from "./activity.js";
 import {startBackup} from "./backup.js";
 import {startData} from "./data.js";
-import {hasTables} from "./data_catalog.js";
+import {canReadCatalog} from "./data_catalog.js";
 import {startHistory} from "./history.js";
 import {byId} from "./page.js";
 import {openLink, startQuery} from "./query.js";
@@ -33,7 +33,7 @@ function startPages(open) {
     const [wanted, parameters] = hash.slice(1).split(/\?(.*)/);
     const sections = [...document.querySelectorAll("main > section")];
     const page = sections.some((section) => section.id === wanted) ? wanted
-      : await hasTables() ? "data" : "status";
+      : await canReadCatalog() ? "data" : "status";
     if (location.hash !== hash) return;  // the user has chosen a page meanwhile
     const wasHidden = byId(page).hidden;
     for (const section of sections) section.hidden = section.id !== page;

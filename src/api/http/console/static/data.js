@@ -4,13 +4,17 @@
 // data_sql.js, data_select.js and data_write.js build statements, without DOM or network. data_catalog.js,
 // data_rows.js and data_save.js send them. data_stage.js holds unsaved changes. Most others draw one part.
 
+import {runOne} from "./api.js";
 import {SaveBar} from "./data_bar.js";
 import {readCatalog, readTable} from "./data_catalog.js";
 import {troubleLine} from "./data_dialog.js";
+import {withJsonColumns} from "./data_json.js";
 import {TableList} from "./data_list.js";
+import {inRememberedOrder} from "./data_newest.js";
 import {goTo, linkTo, placeOf} from "./data_place.js";
 import {pageOf, readPage} from "./data_rows.js";
-import {selectPage} from "./data_select.js";
+import {selectChart, selectPage} from "./data_select.js";
+import {firstSteps} from "./data_send.js";
 import {stage} from "./data_stage.js";
 import {TableView} from "./data_view.js";
 import {LiveSwitch} from "./live.js";
@@ -43,7 +47,8 @@ let view;
 /** @param {import("./live.js").Reply} reply */
 function showLiveReply({error, results: [result] = []}) {
   if (error ?? result.error) throw new Error(`These rows may be out of date: ${error ?? result.error}`);
-  view?.show(pageOf(view.table, view.place, result), loading.signal);
+  if (view?.place.chart) view.showChart(result);
+  else view?.show(pageOf(view.table, view.place, result), loading.signal);
 }
 
 /**
@@ -69,12 +74,12 @@ function present(next, page) {
   (same ?? content.querySelector('td[tabindex="0"]'))?.focus({preventScroll: true});
 }
 
-/** @param {(Node | string)[]} message */
-function presentNothing(...message) {
+/** @param {HTMLElement[]} parts */
+function presentNothing(...parts) {
   view = undefined;
   title.textContent = "";
   tools.replaceChildren();
-  content.replaceChildren(element("p", {class: "nothing"}, ...message));
+  content.replaceChildren(...parts);
 }
 
 /**
@@ -99,25 +104,30 @@ async function readPlace(signal) {
 async function show(signal) {
   let next;
   try {
-    const place = await readPlace(signal);
-    if (place.table === undefined) {
-      presentNothing(
-        "There are no tables to show. ",
-        element("a", {href: "#query"}, "Create one"),
-        ", or ",
-        element("a", {href: "#restore"}, "load a SQLite file"),
-        ".",
-      );
+    const wanted = await readPlace(signal);
+    if (wanted.table === undefined) {
+      presentNothing(firstSteps(trouble, () => (entries = undefined)));
       return;
     }
-    const table = await readTable(place.table, signal);
+    const stored = await readTable(wanted.table, signal);
+    const place = inRememberedOrder(stored, wanted);
+    if (place !== wanted) history.replaceState(null, "", linkTo(place));
+    const isRead = !stored.whyNot.read;
+    const table = isRead && (place.json || place.chart) ? await withJsonColumns(stored, place, signal) : stored;
     parameters = linkTo(place).split("?")[1];
     // A refresh keeps the view, with its current cell, its selection and an open editor.
     const isSame = JSON.stringify([view?.table, view?.place]) === JSON.stringify([table, place]);
-    next = view && isSame ? view : new TableView(table, place, trouble);
-    present(next, table.whyNot.read ? {rows: []} : await readPage(table, place, signal));
+    next = view && isSame ? view : new TableView(table, place, trouble, stored);
+    const statement = (place.chart ? selectChart : selectPage)(table, place);
+    if (isRead && place.chart) {
+      const result = await runOne("/db/query", statement, {signal});
+      present(next);
+      next.showChart(result);
+    } else {
+      present(next, isRead ? await readPage(table, place, signal) : {rows: []});
+    }
     live.isOn = Boolean(place.live);
-    if (!table.whyNot.read) live.follow([selectPage(table, place)]);
+    if (isRead) live.follow([statement]);
   } catch (error) {
     if (signal.aborted) return;
     if (next)

@@ -14,6 +14,7 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
  * @property {boolean} notNull
  * @property {boolean} isKey
  * @property {boolean} isGenerated
+ * @property {boolean} [isMember] of a JSON object in another column
  * @property {Content} [content] of its first and last rows, if it is named like a time or a boolean
  * @property {import("./data_time.js").Unit} [unit] of its numbers, if they are times
  *
@@ -29,9 +30,11 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
  *
  * @typedef {object} Table
  * @property {string} name
+ * @property {string} [from] a subquery that is read in its place; see data_json.js
  * @property {string} encoding
  * @property {Column[]} columns
  * @property {Term[]} key identifies a row; empty if nothing does
+ * @property {boolean} hasRowid that is its key
  * @property {boolean} reusesIds a new row may get the primary key of a deleted one
  * @property {Reference[]} references to its parents
  * @property {Reference[]} children
@@ -74,14 +77,12 @@ const accessProbes = (name) => [
   probe(`INSERT INTO ${quoted(name)} DEFAULT VALUES`),
 ];
 
-/** False, too, if the node cannot tell. */
-export const hasTables = () =>
-  runOne(
-    "/db/query?level=none",
-    `SELECT 1 FROM sqlite_master WHERE type = 'table' AND ${NOT_INTERNAL} LIMIT 1`,
-    {signal: AbortSignal.timeout(FIRST_PAGE_WAIT_MS)},
-  ).then(
-    ({values}) => Boolean(values),
+/** Whether the node is up, and this user may list its tables. */
+export const canReadCatalog = () =>
+  runOne("/db/query?level=none", "SELECT 1 FROM sqlite_master LIMIT 1", {
+    signal: AbortSignal.timeout(FIRST_PAGE_WAIT_MS),
+  }).then(
+    () => true,
     () => false,
   );
 
@@ -229,5 +230,6 @@ export async function readTable(wanted, signal) {
   const references = referencesOf(foreign);
   const reusesIds =
     !primary.length && columns.some(({isKey}) => isKey) && !/\bKEY\b[^,]*\bAUTOINCREMENT\b/i.test(definition);
-  return {name, encoding, columns, key, reusesIds, references, children: referencesOf(children), whyNot};
+  const hasRowid = !isWithoutRowid && key.length > 0;
+  return {name, encoding, columns, key, hasRowid, reusesIds, references, children: referencesOf(children), whyNot};
 }

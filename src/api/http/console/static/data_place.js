@@ -18,9 +18,12 @@ import {parse} from "./data_value.js";
  * @property {boolean} [backward] the page ends before the cursor, or is the last one
  * @property {number} [offset] in place of a cursor, where rows have no key
  * @property {boolean} [live]
+ * @property {boolean} [json] the members of JSON objects are columns
+ * @property {boolean} [chart] in place of the grid
+ * @property {boolean} [send] the command that sends a row is shown
  */
 
-const SWITCHES = /** @type {const} */ (["down", "backward", "live"]);
+const SWITCHES = /** @type {const} */ (["down", "backward", "live", "json", "chart", "send"]);
 
 /** @param {Value} value */
 const tokenOf = ({type, size, text}) => `${type}${size ?? ""}.${text}`;

@@ -4,7 +4,8 @@
 // A page begins after the sort value and key of a row, so it costs the same anywhere in a table. Views
 // have no key: they use an offset, and therefore have no last page to jump to.
 
-import {all, bound, columnOf, encoded, hasKey, holds, inline, join, source, sql} from "./data_sql.js";
+import {quoted} from "./api.js";
+import {all, bound, columnOf, encoded, hasKey, holds, inline, join, PREFIX_BYTES, source, sql} from "./data_sql.js";
 import {RANGES, timeSql} from "./data_time.js";
 import {isNumeric, valueIn} from "./data_value.js";
 
@@ -16,6 +17,7 @@ import {isNumeric, valueIn} from "./data_value.js";
 
 export const PAGE_ROWS = 50;
 export const COUNTED_MAX = 10000;
+export const CHARTED_ROWS = 2000;
 
 /** @type {Record<string, string>} */
 const COMPARISONS = {"=": "=", "≠": "IS NOT", "<": "<", "≤": "<=", ">": ">", "≥": ">="};
@@ -90,6 +92,15 @@ function orderOf({key, columns}, {sort, down = false, backward = false}) {
   const notNull = columns.some((each) => each.name === sort && each.notNull);
   const terms = sort === undefined || isByKey ? key : [{name: sort, down: false, notNull}, ...key];
   return terms.map((term) => ({...term, down: term.down !== isReversed}));
+}
+
+/**
+ * New rows get the highest rowids. Other tables and views go by their first time, or else by their key.
+ * @param {Table} table @returns {Pick<Place, "sort" | "down"> | undefined} nothing if rows have no order
+ */
+export function newestOrder({hasRowid, key, columns}) {
+  const time = hasRowid ? undefined : columns.find(({unit}) => unit);
+  return time || key.length ? {sort: time?.name, down: true} : undefined;
 }
 
 /**
@@ -168,15 +179,51 @@ export const selectCount = (table, place) => sql`SELECT count(*) FROM (SELECT 1 
   WHERE ${all(conditions(table, place))} LIMIT ${COUNTED_MAX + 1})`;
 
 /**
+ * The rows that the filters select, newest first as far as their order is known.
+ * @param {Table} table @param {Place} place @param {string} terms @param {number} rows
+ */
+function selectNewest(table, place, terms, rows) {
+  const order = orderOf(table, {filters: [], ...newestOrder(table)})
+    .map((term) => columnOf(term) + (term.down ? " DESC" : ""))
+    .join(", ");
+  return sql`SELECT ${terms} FROM ${source(table)} WHERE ${all(conditions(table, place))}
+    ${order && `ORDER BY ${order}`} LIMIT ${rows}`;
+}
+
+/**
+ * Long texts and blobs are no labels, so they are cut.
+ * @param {Table} table @param {Place} place
+ */
+export function selectChart(table, place) {
+  const terms = table.columns.map(({name}) => {
+    const column = columnOf({name});
+    return `CASE typeof(${column}) WHEN 'blob' THEN NULL WHEN 'text' THEN substr(${column}, 1, ${PREFIX_BYTES}) ` +
+      `ELSE ${column} END AS ${quoted(name)}`;
+  });
+  return selectNewest(table, place, terms.join(", "), CHARTED_ROWS);
+}
+
+/**
+ * Selects the keys of the JSON objects in a column's newest rows, and whether each has only numbers.
+ * @param {Table} table @param {Place} place @param {{name: string}} column @param {number} keysMax
+ */
+export const selectJsonMembers = (table, place, {name}, keysMax) => sql`
+  SELECT member.key, min(member.type IN ('integer', 'real', 'null'))
+  FROM (${selectNewest(table, place, `${columnOf({name})} AS object`, CHARTED_ROWS)}),
+    json_each(iif(json_valid(object), object, '{}')) AS member
+  WHERE typeof(member.key) = 'text' GROUP BY 1 ORDER BY 1 LIMIT ${keysMax}`;
+
+/**
  * All pages as one statement without parameters, for the Query page.
  * @param {Table} table @param {Place} place
  */
 export function selectAll(table, place) {
   const where = conditions(table, place, inline).map(([text]) => text);
+  const sort = place.sort ?? (place.down ? table.key[0]?.name : undefined);
   return [
     `SELECT * FROM ${source(table)}`,
     where.length ? `WHERE ${where.join("\n  AND ")}` : [],
-    place.sort === undefined ? [] : `ORDER BY ${columnOf({name: place.sort})}${place.down ? " DESC" : ""}`,
+    sort === undefined ? [] : `ORDER BY ${columnOf({name: sort})}${place.down ? " DESC" : ""}`,
   ]
     .flat()
     .join("\n");

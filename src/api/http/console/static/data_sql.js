@@ -32,8 +32,8 @@ export function sql(texts, ...parts) {
 /** @param {Sql[]} conditions */
 export const all = (conditions) => (conditions.length ? join(conditions, " AND ") : sql`1`);
 
-/** @param {{name: string}} table */
-export const source = ({name}) => `${quoted(name)} AS t`;
+/** @param {{name: string, from?: string}} table */
+export const source = ({name, from}) => `${from ?? quoted(name)} AS t`;
 
 /**
  * Without `t.`, SQLite would take the name of a dropped column for a text.

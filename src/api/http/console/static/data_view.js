@@ -4,11 +4,15 @@
 import {filtersView} from "./data_filters.js";
 import {openForm} from "./data_form.js";
 import {Grid} from "./data_grid.js";
-import {goTo} from "./data_place.js";
+import {hasJson} from "./data_json.js";
+import {isNewestFirst, toggleNewestFirst} from "./data_newest.js";
+import {firstPage, goTo} from "./data_place.js";
 import {readCount} from "./data_rows.js";
-import {COUNTED_MAX, selectAll} from "./data_select.js";
+import {CHARTED_ROWS, COUNTED_MAX, newestOrder, selectAll} from "./data_select.js";
+import {sendView} from "./data_send.js";
 import {newRow} from "./data_stage.js";
 import {button, count, element} from "./page.js";
+import {ResultChart} from "./result_chart.js";
 
 /** @import {Table} from "./data_catalog.js" */
 /** @import {Place} from "./data_place.js" */
@@ -19,6 +23,23 @@ const COUNT_REST_MS = 2000;
 const COUNT_REST_FACTOR = 10; // times as long as the last count took
 const KEYS = "Double-click or Enter edits · Shift+Enter opens the row · Space selects";
 
+/** @param {string} name @param {unknown} isOn @param {string} title @param {() => Place} next */
+const toggle = (name, isOn, title, next) =>
+  button(name, () => goTo(next()), {"aria-pressed": String(Boolean(isOn)), title, "data-focus": name});
+
+/**
+ * Filters and an order may name members of JSON, which the stored table lacks.
+ * @param {Table} table @param {Place} place @param {Partial<Place>} change @returns {Place}
+ */
+function withColumnsOf(table, place, change) {
+  const next = {...firstPage(place), ...change};
+  if (next.json || next.chart) return next;
+  /** @param {string} [name] */
+  const isMember = (name) => table.columns.some((each) => each.name === name && each.isMember);
+  const order = isMember(place.sort) ? {sort: undefined, down: false} : {};
+  return {...next, ...order, filters: place.filters.filter(({name}) => !isMember(name))};
+}
+
 export class TableView {
   /** @type {Page} */
   #page = {rows: []};
@@ -26,14 +47,19 @@ export class TableView {
   #counting;
   /** @type {number | undefined} */
   #total;
+  #chart;
+  #jsonToggle;
   #number = element("span", {id: "data-count"});
   #nothing = element("p", {class: "nothing", hidden: true});
   #turns = TURNS.map((name) =>
     button(name, () => goTo(this.#page[name] ?? this.place), {"data-focus": name, disabled: true}),
   );
 
-  /** @param {Table} table @param {Place} place @param {HTMLElement} trouble */
-  constructor(table, place, trouble) {
+  /**
+   * @param {Table} table @param {Place} place @param {HTMLElement} trouble
+   * @param {Table} stored the same without columns for JSON
+   */
+  constructor(table, place, trouble, stored) {
     const {whyNot} = table;
     this.table = table;
     this.place = place;
@@ -41,28 +67,68 @@ export class TableView {
     const openInQuery = () => {
       location.hash = `query?sql=${encodeURIComponent(selectAll(table, place))}`;
     };
-    this.scroller = element("div", {id: "data-grid"}, this.grid.element, this.#nothing);
+    const keys = table.hasRowid ? [table.key[0].name] : [];
+    this.#chart = new ResultChart({keys, isSparse: Boolean(table.from)});
+    this.scroller = element(
+      "div",
+      {id: "data-grid"},
+      place.chart ? this.#chart.element : this.grid.element,
+      this.#nothing,
+    );
+    this.#jsonToggle = toggle("JSON as columns", place.json, "A column for each member of an object", () =>
+      withColumnsOf(table, place, {json: !place.json}),
+    );
+    this.#jsonToggle.hidden = !place.json || Boolean(place.chart);
+    const newest = toggle("Newest first", isNewestFirst(table, place), "Is remembered for this table", () =>
+      toggleNewestFirst(table, place),
+    );
+    newest.hidden = !newestOrder(table) || Boolean(place.chart);
+    const toggles = element(
+      "span",
+      {class: "toggles buttons"},
+      ...(whyNot.read
+        ? []
+        : [
+            newest,
+            this.#jsonToggle,
+            toggle("Chart", place.chart, "Draws the newest rows", () =>
+              withColumnsOf(table, place, {chart: !place.chart}),
+            ),
+          ]),
+      toggle("Send rows", place.send, "A command that queues a row", () => ({...place, send: !place.send})),
+    );
     const add = () => openForm(table, newRow()).then(() => this.scroller.scrollTo({top: 0}));
     this.tools = [
+      toggles,
       button("Open in Query", openInQuery, {
-        title: "To export or chart all these rows",
+        title: "To export all these rows",
         hidden: !!whyNot.read,
       }),
       this.grid.deleteButton,
-      whyNot.insert ? "" : button("Add row", add, {class: "main", "data-focus": "add"}),
+      whyNot.insert || place.chart ? "" : button("Add row", add, {class: "main", "data-focus": "add"}),
     ];
     const reasons = [...new Set(Object.values(whyNot))].join(" ");
     this.parts = [
+      place.send ? sendView(stored) : "",
       filtersView(table, place, trouble),
       this.scroller,
       element(
         "div",
         {id: "data-pager", class: "buttons"},
         this.#number,
-        element("small", {class: !reasons && "keys"}, reasons || KEYS),
-        element("span", {class: "segments"}, ...this.#turns),
+        element("small", {class: !reasons && "keys", hidden: Boolean(place.chart)}, reasons || KEYS),
+        element("span", {class: "segments", hidden: Boolean(place.chart)}, ...this.#turns),
       ),
     ];
+  }
+
+  /** @param {import("./result_chart.js").Result} result of `selectChart` */
+  showChart(result) {
+    const {length} = result.values ?? [];
+    this.#chart.element.hidden = !length;
+    this.#chart.show(result);
+    this.#showIfEmpty(length);
+    this.#number.textContent = (length < CHARTED_ROWS ? "" : "The newest ") + count(length, "row");
   }
 
   /** @param {Page} page @param {AbortSignal} signal ends the counting */
@@ -72,7 +138,15 @@ export class TableView {
     TURNS.forEach((name, i) => {
       this.#turns[i].disabled = !page[name];
     });
-    this.#nothing.hidden = page.rows.length > 0;
+    if (hasJson(page)) this.#jsonToggle.hidden = false;
+    this.#showIfEmpty(page.rows.length);
+    this.#showNumber();
+    this.#count(signal);
+  }
+
+  /** @param {number} rows */
+  #showIfEmpty(rows) {
+    this.#nothing.hidden = rows > 0;
     this.#nothing.textContent =
       this.table.whyNot.read ??
       (this.#isPart
@@ -80,8 +154,6 @@ export class TableView {
         : this.place.filters.length || this.place.search
           ? "No row matches."
           : "There are no rows yet.");
-    this.#showNumber();
-    this.#count(signal);
   }
 
   get #isPart() {

@@ -1,7 +1,7 @@
 // @ts-check
-// Draws the lines and bars of all charts. Positions are rounded, but values keep every digit.
+// Draws the lines and bars of all charts. Positions and fractions are rounded.
 
-import {legendItem, pathOf, STYLES, svg} from "./chart.js";
+import {legendItem, pathOf, rounded, STYLES, svg} from "./chart.js";
 import {element} from "./page.js";
 
 const TOP = 10;
@@ -174,7 +174,7 @@ export class TimePlot {
       ...points.map((point, i) => (isDrawable(point.value)
         ? svg("circle", {class: `style${i % STYLES}`, cx: x(point.time), cy: y(Number(point.value)), r: 3}) : "")));
     /** @type {(value: Value) => string} */
-    const textOf = format ? (value) => (value === null ? "–" : format(Number(value))) : (value) => String(value ?? "NULL");
+    const textOf = format ? (value) => (value === null ? "–" : format(Number(value))) : rounded;
     const values = points.map(({value}, i) => [shortened(this.#lines[i].name), textOf(value)]);
     const when = `${timeText(time)} UTC`;
     this.#legend.replaceChildren(...values.map(([name, value], i) => legendItem(name, value, i)),
@@ -199,7 +199,7 @@ export function barPlot(names, rows) {
     const track = svg("svg", {width: "100%", height: 16, "aria-hidden": "true"});
     track.append(svg("rect", {class: `style${i % STYLES}`, x: percent(Math.min(length, 0) - low),
                               width: percent(Math.abs(length)), height: 16, rx: 3}));
-    return element("dd", {title: names[i]}, track, element("span", {}, String(value ?? "NULL")));
+    return element("dd", {title: names[i]}, track, element("span", {}, rounded(value)));
   };
   return element("div", {class: "bar-plot"},
     element("dl", {}, ...rows.map(({label, values}) => element("div", {},

@@ -1,105 +1,108 @@
-// The page about this node's write queue, and the dead letters of all members.
+// @ts-check
+// The page about the write queues of all members. queue_senders.js and queue_letters.js draw its lower parts.
 
 import {ask} from "./api.js";
-import {attempt, button, byId, bytes, confirmed, count, element, table, whileShown} from "./page.js";
+import {MetricChart} from "./metric_chart.js";
+import {byId, bytes, element, table, whileShown} from "./page.js";
+import {showLetters} from "./queue_letters.js";
+import {sendersView} from "./queue_senders.js";
 
-const LETTERS_SHOWN_MAX = 50;
+/** @typedef {[string, any][]} Queues pairs of a node's id and its state, or its `error` */
+/** @typedef {{time: number} & Record<"accepted" | "stored" | "failed" | "waiting" | "backlog", number | null>} Point */
 
-let listed = null;  // the queue's counts when the letters were listed
+const KEPT_MS = 5 * 60 * 1000;
+const GAP_MS = 10000; // between two readings, as after another page was shown
 
-// The node writes `<` as \u003c.
-const readable = (json) =>
-  json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (text) => JSON.stringify(JSON.parse(text)));
+const rates = new MetricChart("Queued writes", "requests per second, on all nodes");
+const depths = new MetricChart("Not stored yet", "requests, on all nodes");
 
-// JavaScript would round the sequence number and the integers in the statements, so both stay text.
-function parseLetter(line) {
-  const key = ',"statements":';  // a quote inside a string is escaped, so this is the field
-  const at = line.indexOf(key);
-  return {...JSON.parse(`${line.slice(0, at)}}`), number: /\d+/.exec(line)[0],
-          statements: readable(line.slice(at + key.length, -1))};
+/** @type {Point[]} */
+let points = [];
+/** @type {{time: number, queues: Map<string, any>} | undefined} */
+let last;
+
+/** @param {Queues} queues */
+function addPoint(queues) {
+  const time = performance.now();
+  const before = last && time - last.time < GAP_MS ? last : undefined;
+  const known = queues.filter(([, queue]) => !queue.error);
+  /** @param {(queue: any, node: string) => number} valueOf */
+  const sum = (valueOf) => known.reduce((total, [node, queue]) => total + valueOf(queue, node), 0);
+  /**
+   * A node that has restarted, or runs an earlier release, adds nothing.
+   * @param {(queue: any) => number} counter
+   */
+  const rate = (counter) =>
+    before
+      ? sum((queue, node) => Math.max(counter(queue) - counter(before.queues.get(node) ?? {}), 0) || 0) /
+        ((time - before.time) / 1000)
+      : null;
+  points = points.filter((point) => point.time > time - KEPT_MS);
+  points.push({
+    time,
+    accepted: rate((queue) => queue.accepted_requests),
+    stored: rate((queue) => queue.executed_requests - queue.failed_requests),
+    failed: rate((queue) => queue.failed_requests),
+    waiting: sum((queue) => queue.depth + queue.in_flight),
+    backlog: sum((queue) => queue.backlog),
+  });
+  last = {time, queues: new Map(known)};
 }
 
-// Behind a load balancer, the next request may reach another node.
-const lettersOf = (node) => `/db/queue/failed?node=${encodeURIComponent(node)}`;
-
-// Why the letter should not simply be resent, if there is a reason.
-const riskOf = (letter) => letter.may_have_been_stored ? "may have been stored" :
-  letter.depends_on_stored && "depends on statements that are stored";
-
-async function resend(letter) {
-  const question = `Request ${letter.number} ${riskOf(letter)}. Check the database first.`;
-  if (riskOf(letter) && !await confirmed(question, "Resend it")) return "";
-  const {stored, failed, skipped} =
-    JSON.parse(await ask("POST", `${lettersOf(letter.node)}&force&sequence_number=${letter.number}`));
-  if (skipped) throw new Error(`Request ${letter.number} is larger than the write queue.`);
-  const outcome = failed ? "failed again" : "is no longer a dead letter";
-  return `Request ${letter.number} ${stored ? "is stored" : outcome}.`;
+function showCharts() {
+  const times = points.map(({time}) => time);
+  /** @param {string} name @param {keyof Point} key */
+  const line = (name, key) => ({name, values: points.map((point) => point[key])});
+  rates.show(times, [line("accepted", "accepted"), line("stored", "stored"), line("failed", "failed")], {
+    empty: "Measuring",
+  });
+  depths.show(times, [line("all", "waiting"), line("backlog on disk", "backlog")]);
 }
 
-async function discard(letter) {
-  if (!await confirmed(`Request ${letter.number} will be lost for good.`, "Discard it")) return "";
-  await ask("DELETE", `${lettersOf(letter.node)}&sequence_number=${letter.number}`);
-  return `Request ${letter.number} is discarded.`;
+/** @param {Queues} queues */
+function stateView(queues) {
+  const rows = queues
+    .filter(([, queue]) => !queue.error)
+    .map(([node, queue]) => [
+      node,
+      queue.depth,
+      queue.backlog,
+      queue.in_flight,
+      queue.oldest_age.replace(/\.\d+/, ""),
+      queue.spool_max_bytes ? `${bytes(queue.spool_bytes)} of ${bytes(queue.spool_max_bytes)}` : "disabled",
+    ]);
+  return [
+    table(["Node", "Waiting", "Backlog on disk", "In flight", "Oldest", "Spool"], rows, "Write queues"),
+    ...queues
+      .filter(([, queue]) => queue.error)
+      .map(([node, {error}]) => element("p", {class: "error"}, `Node ${node} does not respond: ${error}`)),
+  ];
 }
 
-async function resendAll() {
-  const {stored, failed, skipped} = JSON.parse(await ask("POST", "/db/queue/failed?all"));
-  return `${count(stored, "request")} stored, ${failed} failed again, ${skipped} skipped.`;
-}
-
-const action = (name, work, letter) => button(name, attempt(byId("letter-trouble"), async () => {
-  byId("letter-outcome").textContent = await work(letter);
-  await refresh();
-}));
-
-function letterRow(letter) {
-  const notes = [letter.transaction && "one transaction", riskOf(letter)].filter(Boolean).join(", ");
-  return [element("span", {}, action("Resend", resend, letter), " ", action("Discard", discard, letter)),
-          letter.number, letter.time.replace(/\.\d+/, ""), letter.error + (notes && ` (${notes})`),
-          letter.statements];
-}
-
-// `queues` has pairs of a node's id and its state.
-function showSummary(queues) {
-  const rows = queues.flatMap(([node, queue]) => (queue.dead_letter_summary ?? []).map(
-    (each) => [node, each.user ?? "", each.table, each.rows, each.error]));
-  const warnings = queues.flatMap(([node, queue]) =>
-    queue.error ? [`Node ${node} does not respond: ${queue.error}`] :
-      queue.dead_letters_full ? [`The dead letters of node ${node} are full: it refuses failing requests.`] : []);
-  byId("letter-summary").replaceChildren(...warnings.map((text) => element("p", {class: "error"}, text)));
-  if (!rows.length) return;
-  byId("letter-summary").append(table(["Node", "User", "Table", "Rows", "Error"], rows, "Dead letters by error"),
-                                element("p", {}, action("Resend all", resendAll)));
-}
-
-async function letterList([node, {dead_letters: total}]) {
-  const lines = (await ask("GET", `${lettersOf(node)}&limit=${LETTERS_SHOWN_MAX}`)).split("\n");
-  const rows = lines.filter(Boolean).map((line) => letterRow({...parseLetter(line), node}));
-  return [element("p", {}, `${rows.length < total ? `The oldest ${rows.length} of ` : ""}` +
-                           `${count(total, "dead letter")} on node ${node}.`),
-          table(["Actions", "Number", "Accepted", "Error", "Statements"], rows, `Dead letters of node ${node}`)];
-}
-
-async function showLetters(queues) {
-  showSummary(queues);
-  const lists = await Promise.all(queues.filter(([, queue]) => queue.dead_letters).map(letterList));
-  byId("letters").replaceChildren(
-    ...lists.length ? lists.flat() : [element("p", {}, "The nodes report no dead letters.")]);
+/**
+ * On a phone, a table stays where the user has scrolled it.
+ * @param {string} id @param {HTMLElement[]} parts
+ */
+function renew(id, parts) {
+  const place = /** @type {HTMLElement} */ (byId(id));
+  const lefts = [...place.querySelectorAll(".scroll")].map((box) => box.scrollLeft);
+  place.replaceChildren(...parts);
+  place.querySelectorAll(".scroll").forEach((box, i) => box.scrollTo(lefts[i] ?? 0, 0));
 }
 
 async function refresh() {
-  const queue = JSON.parse(await ask("GET", "/db/queue?all"));
-  const spool = `${bytes(queue.spool_bytes)} of ${bytes(queue.spool_max_bytes)}`;
-  byId("queue-state").replaceChildren(table(
-    ["Node", "Waiting", "Backlog on disk", "In flight", "Oldest", "Spool"],
-    [[queue.node, queue.depth, queue.backlog, queue.in_flight, queue.oldest_age.replace(/\.\d+/, ""),
-      queue.spool_max_bytes ? spool : "disabled"]], "Write queue"));
-  const queues = Object.entries({...queue.other_nodes, [queue.node]: queue}).sort();
-  // A list that has not changed stays in place, and keeps the focus.
-  const counts = JSON.stringify(queues.map(([node, each]) => [node, each.dead_letters, each.dead_letter_summary]));
-  if (counts !== listed) await showLetters(queues);
-  listed = counts;
+  const own = JSON.parse(await ask("GET", "/db/queue?all"));
+  /** @type {Queues} */
+  const queues = Object.entries({...own.other_nodes, [own.node]: own}).sort();
+  addPoint(queues);
+  showCharts();
+  renew("queue-state", stateView(queues));
+  renew("senders", sendersView(queues));
+  await showLetters(queues, refresh);
 }
 
-// Returns what begins when the page is opened.
-export const startQueue = () => whileShown("queue", refresh);
+/** @returns {() => void} what begins when the page is opened */
+export function startQueue() {
+  byId("queue-charts")?.append(rates.figure, depths.figure);
+  return whileShown("queue", refresh);
+}

@@ -16,7 +16,8 @@ const BARS_MAX = 100;  // rows
 
 const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d:\d\d)?)?$/;
 const NAME_OF_TIME = /time|date|epoch|(^|_)(t|ts|at|second|minute|hour|day|bucket|created)(_|$)/i;
-const NAME_OF_KEY = /(^|_)(row)?id$/i;
+const NAME_OF_KEY = /(^|_)((row)?id|seq|sequence|key)$/i;
+const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
 
 /** @typedef {{columns?: string[], values?: any[][]}} Result of a query, with `blob_array` */
 /** @typedef {"time" | "number" | "label" | "other"} Kind */
@@ -83,6 +84,8 @@ export class ResultChart {
   #place = element("div");
   #note = element("small");
   #timePlot = new TimePlot();
+  #keys;
+  #isSparse;
   /** @type {string[]} */
   #columns = [];
   /** @type {Kind[]} */
@@ -98,6 +101,15 @@ export class ResultChart {
 
   /** The chart with its controls, for the caller to place. */
   element = element("figure", {class: "chart result-chart"}, this.#controls, this.#place, this.#note);
+
+  /**
+   * @param {{keys?: string[], isSparse?: boolean}} [options] `keys` names columns that are no measurements.
+   *   `isSparse`: a NULL means that the row is about something else, and is no gap in a line.
+   */
+  constructor({keys = [], isSparse = false} = {}) {
+    this.#keys = keys;
+    this.#isSparse = isSparse;
+  }
 
   /** @param {Result} result one that cannot be drawn gets a sentence that says so */
   show(result) {
@@ -124,28 +136,46 @@ export class ResultChart {
   }
 
   /**
-   * Also suggests the split and the drawn columns, and rebuilds the controls.
+   * Also suggests the split and, unless one is given, the drawn columns. Rebuilds the controls.
    * @param {number} axis
+   * @param {number} [value] the only column to draw
    */
-  #chooseAxis(axis) {
+  #chooseAxis(axis, value) {
     const numbers = columnsOf(this.#kinds, "number").filter((column) => column !== axis);
-    const measures = numbers.filter((column) => !NAME_OF_KEY.test(this.#columns[column]));
+    const measures = value !== undefined ? [value] : numbers.filter((column) =>
+      !NAME_OF_KEY.test(this.#columns[column]) && !this.#keys.includes(this.#columns[column]));
     const splits = this.#kinds[axis] === "time" ? columnsOf(this.#kinds, "label", "number") : [];
-    const rows = this.#rows.slice(0, ROWS_MAX);
+    const hasList = numbers.length > CHECKBOXES_MAX;
     this.#axis = axis;
-    this.#split = splits.find((column) => {
-      const {size} = new Set(rows.map((row) => row[column]));
-      return this.#kinds[column] === "label" && size <= STYLES;
-    }) ?? -1;
-    this.#drawn = new Set((measures.length ? measures : numbers).slice(0, this.#split < 0 ? STYLES : 1));
+    this.#split = this.#bestSplit(splits, measures[0]);
+    this.#drawn = new Set(measures.slice(0, this.#split < 0 && !hasList ? STYLES : 1));
+    /** @type {(name: string) => void} */
+    const focus = (name) => this.#controls.querySelector(`[aria-label="${name}"]`)?.focus();
     this.#controls.replaceChildren(
       this.#select("Axis", axesOf(this.#kinds), axis, (column) => {
         this.#chooseAxis(column);
-        this.#controls.querySelector("select")?.focus();
+        focus("Axis");
       }),
       splits.length < 2 ? ""
         : this.#select("Split by", [-1, ...splits], this.#split, (column) => { this.#split = column; }),
-      ...numbers.map((column) => this.#checkbox(column)));
+      ...!hasList ? numbers.map((column) => this.#checkbox(column))
+        : [this.#select("Value", measures.length ? numbers : [-1, ...numbers], measures[0], (column) => {
+          this.#chooseAxis(axis, column < 0 ? undefined : column);
+          focus("Value");
+        })]);
+  }
+
+  /**
+   * The first label that has several values, but few enough for a line each; else one with a single value.
+   * @param {number[]} splits
+   * @param {number | undefined} value the column that is drawn
+   */
+  #bestSplit(splits, value) {
+    const rows = this.#rows.slice(0, ROWS_MAX).filter((row) => value === undefined || row[value] !== null);
+    const labels = splits.filter((column) => this.#kinds[column] === "label")
+      .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}))
+      .filter(({size}) => size <= STYLES);
+    return (labels.find(({size}) => size > 1) ?? labels[0])?.column ?? -1;
   }
 
   /**
@@ -156,7 +186,7 @@ export class ResultChart {
    * @returns {HTMLElement}
    */
   #select(name, columns, chosen, choose) {
-    const select = /** @type {HTMLSelectElement} */ (element("select", {}, ...columns.map((column) =>
+    const select = /** @type {HTMLSelectElement} */ (element("select", {"aria-label": name}, ...columns.map((column) =>
       element("option", {selected: column === chosen}, this.#columns[column] ?? "nothing"))));
     select.addEventListener("change", () => {
       choose(columns[select.selectedIndex]);
@@ -219,7 +249,8 @@ export class ResultChart {
     return [...groups].sort(([a], [b]) => compare(a, b)).flatMap(([label, group]) =>
       drawn.map((column) => ({
         name: label && drawn.length === 1 ? label : `${label} ${this.#columns[column]}`.trim(),
-        points: group.map(({row, time}) => ({time, value: row[column]})),
-      })));
+        points: group.map(({row, time}) => ({time, value: row[column]}))
+          .filter(({value}) => value !== null || !this.#isSparse),
+      }))).filter(({points}) => points.length);
   }
 }

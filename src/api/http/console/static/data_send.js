@@ -1,0 +1,89 @@
+// @ts-check
+// The way from an empty database to a chart: a sample table, and the command that sends a row.
+
+import {apiUrl, runOne} from "./api.js";
+import {goTo} from "./data_place.js";
+import {inUnit, isNamedLikeTime} from "./data_time.js";
+import {attempt, button, copyButton, element} from "./page.js";
+
+/** @import {Column, Table} from "./data_catalog.js" */
+
+const SAMPLE_TABLE = `CREATE TABLE IF NOT EXISTS readings(
+  seq INTEGER PRIMARY KEY,
+  at INTEGER NOT NULL DEFAULT (unixepoch()),
+  sensor TEXT,
+  celsius REAL
+)`;
+
+/**
+ * One word of a POSIX shell.
+ * @param {string} text
+ */
+const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+
+/** @param {Column} column @returns {string} JSON */
+function sampleValue(column) {
+  if (column.unit) return inUnit(Date.now(), column.unit);
+  if (isNamedLikeTime(column)) {
+    const date = new Date().toISOString().slice(0, 19).replace("T", " ");
+    return column.affinity === "text" ? JSON.stringify(date) : inUnit(Date.now() - (Date.now() % 1000), "seconds");
+  }
+  return {integer: "1", real: "21.5", numeric: "21.5", text: '"a"', none: "21.5"}[column.affinity];
+}
+
+/**
+ * It names the address of this page, but never the user and password that may have come with it.
+ * @param {Table} table
+ */
+function curlLine({name, columns, key, hasRowid}) {
+  const {origin, pathname} = new URL(apiUrl(`/db/rows/${encodeURIComponent(name)}`), location.href);
+  const members = columns
+    .filter((each) => !each.isGenerated && each.preset === null && !(hasRowid && each.name === key[0].name))
+    .map((each) => `${JSON.stringify(each.name)}:${sampleValue(each)}`);
+  return `curl ${shellWord(origin + pathname)} -d ${shellWord(`{${members.join(",")}}`)}`;
+}
+
+/** @param {Table} table @returns {HTMLElement} */
+export function sendView(table) {
+  const line = curlLine(table);
+  return element(
+    "div",
+    {id: "data-send"},
+    element("div", {}, element("code", {}, line), copyButton("Copy", () => line)),
+    element(
+      "small",
+      {},
+      "Run this in a terminal to queue a row, and again with other values. If the node has users, add -u " +
+        "and your name.",
+    ),
+  );
+}
+
+/**
+ * What a database without tables offers.
+ * @param {HTMLElement} trouble @param {() => void} onCreated @returns {HTMLElement}
+ */
+export function firstSteps(trouble, onCreated) {
+  const create = attempt(trouble, async () => {
+    await runOne("/db/execute", SAMPLE_TABLE);
+    onCreated();
+    goTo({table: "readings", filters: [], chart: true, live: true, send: true});
+  });
+  return element(
+    "div",
+    {id: "first-steps"},
+    element("h2", {}, "There are no tables to show"),
+    element("p", {}, "Create this table, send it a row with curl, and watch the chart."),
+    element("pre", {}, SAMPLE_TABLE),
+    element("p", {}, button("Create the sample table", create, {class: "main"})),
+    element(
+      "p",
+      {},
+      "Or ",
+      element("a", {href: "#query"}, "create your own"),
+      ", or ",
+      element("a", {href: "#restore"}, "load a SQLite file"),
+      ".",
+    ),
+  );
+}

@@ -1,0 +1,94 @@
+"""The console's Queue page, beside senders with names."""
+
+import json
+
+import pytest
+
+from console import NEEDS_BROWSER
+from guards import basic, user
+from node import eventually
+
+pytestmark = NEEDS_BROWSER
+
+MARKUP = "<img src=x onerror=hacked=1>&to=1'\""
+FAULTY = f"sensor {MARKUP}"
+ROOT = basic("root", "pw")
+
+
+@pytest.fixture
+def fleet(browser, make_member, home):
+    """Two nodes, and the Queue page of the first."""
+    users = [user("root", "all"), user("good", "execute"), user(FAULTY, "execute")]
+    (home / "users.json").write_text(json.dumps(users))
+    nodes = []
+    for _ in range(2):
+        node = make_member("-auth", str(home / "users.json"), "-join-as", "root",
+                           first=nodes[0] if nodes else None)
+        node.login = ROOT
+        node.start()
+        nodes.append(node)
+    nodes[0].client.send("POST", "/db/execute", ["CREATE TABLE t(v CHECK(v <> 'bad'), w)"], ROOT)
+    browser.send_headers(ROOT)
+    browser.open(f"http://{nodes[0].address}/console/#queue")
+    yield nodes
+    assert not browser.run("return window.hacked")
+    browser.open("about:blank")
+    browser.send_headers({})
+
+
+def send(node, name, table, row):
+    assert node.client.send("POST", f"/db/rows/{table}?wait", row, basic(name, "pw")).status == 200
+
+
+def letters(nodes):
+    return sorted(json.loads(line)["user"] for node in nodes
+                  for line in node.client.send("GET", "/db/queue/failed", None, ROOT).text.splitlines())
+
+
+def groups(browser):
+    return [text.split("\t")[:5] for text in browser.texts("#letter-summary tbody tr")]
+
+
+def test_faulty_sender_is_named_and_only_its_letters_are_discarded(browser, fleet):
+    for node in fleet:
+        send(node, FAULTY, "t", {"v": "bad", "w": MARKUP})
+        send(node, "good", "t", {"v": 1})
+    send(fleet[1], FAULTY, "late", {"v": 2})
+    send(fleet[1], "good", "t", {"v": "bad"})
+    eventually(lambda: len(groups(browser)) == 4)
+    assert groups(browser)[0] == [FAULTY, "", "all errors", "3", "3"]
+    assert FAULTY in browser.text("[aria-label=Failing]")
+    assert browser.texts("[aria-label='Rows for t'] tr")[:2] == ["v\tw", f"bad\t{MARKUP}"]
+    browser.click("Discard…")
+    browser.wait_for(f"3 dead letters of “{FAULTY}” will be lost", "dialog[open]")
+    send(fleet[1], FAULTY, "late", {"v": 3})
+    browser.click("Discard them")
+    browser.wait_for("3 dead letters discarded")
+    assert letters(fleet) == ["good", FAULTY], "a letter that was not counted stays"
+
+
+def test_group_is_shown_and_resent_without_those_of_other_errors(browser, fleet):
+    for node in fleet:
+        send(node, "good", "t", {"x": 1})
+    send(fleet[0], FAULTY, "t", {"v": "bad"})
+    fleet[0].client.send("POST", "/db/execute", ["ALTER TABLE t ADD COLUMN x"], ROOT)
+    eventually(lambda: [each[4] for each in groups(browser)] == ["2", "1"])
+    browser.click("Show")
+    eventually(lambda: "CHECK" not in browser.text("#letters"))
+    browser.click("Resend…")
+    browser.click("Resend them")
+    browser.wait_for("2 requests stored, 0 failed again")
+    assert letters(fleet) == [FAULTY]
+
+
+def test_charts_add_up_the_nodes(browser, fleet):
+    def has_risen():
+        for node in fleet:
+            send(node, "good", "t", [{"v": 1}])
+        rates = dict(text.split("\n") for text in browser.texts("#queue-charts li:not(.when)"))
+        return rates.get("stored", "0") not in ("0", "") and rates["failed"] == "0"
+
+    eventually(has_risen)
+    eventually(lambda: len(browser.texts("[aria-label=Busiest] tbody tr")) == 2)
+    fleet[1].kill()
+    browser.wait_for("Node 2 does not respond")

@@ -1,0 +1,114 @@
+"""From an empty database to a chart, and time series on the console's Data page."""
+
+import json
+import os
+import subprocess
+
+from agent_recipes import TELEGRAF
+from console import NEEDS_BROWSER, copied
+from data_page import DataPage, link
+from guards import basic, user
+from node import eventually
+
+pytestmark = NEEDS_BROWSER
+
+NASTY = "<img src=x onerror=hacked=1>'\"$(touch hacked)`touch hacked`{a,b}[1-2] /?#%!\\"
+
+
+def quoted(name):
+    return '"' + name.replace('"', '""') + '"'
+
+
+def legend(browser):
+    return browser.texts("#data-grid .legend li:not(.when)")
+
+
+def enter(line, home):
+    subprocess.run(["bash", "-c", line], cwd=home, env={**os.environ, "no_proxy": "*"}, check=True,
+                   capture_output=True)
+
+
+def telegraf_table():
+    """Two hosts report their memory and their CPU for 100 minutes. `used_percent` ends at 49.9 and 69.9."""
+    rows = [(name, 1767225600_000 + 60_000 * minute, "ms", json.dumps({"host": host}), json.dumps(fields))
+            for minute in range(100) for host, base in [("web-1", 40), ("web-2", 60)]
+            for name, fields in [("mem", {"used": 5, "used_percent": base + minute / 10 + 1e-9}),
+                                 ("cpu", {f"usage_{i}": 1.5 for i in range(10)})]]
+    return (f"{TELEGRAF.schema} INSERT INTO metrics(name, timestamp, unit, tags, fields) VALUES "
+            + ", ".join(map(str, rows)))
+
+
+def test_empty_database_leads_to_a_live_chart(page, home):
+    browser = page("CREATE TABLE t(a); DROP TABLE t", tab="")
+    browser.click("Create the sample table")
+    browser.wait_for("There are no rows yet")
+    line = copied(browser, "Copy")
+    enter(line, home)
+    eventually(lambda: legend(browser) == ["a\n21.5"])
+    enter(line.replace("21.5", "19.123456").replace('"a"', '"b"'), home)
+    eventually(lambda: legend(browser) == ["a\n21.5", "b\n19.12"])
+
+
+def test_names_stay_text_in_the_command(page, shared, home):
+    browser = page(f"CREATE TABLE {quoted(NASTY)}(id INTEGER PRIMARY KEY, {quoted(NASTY)} TEXT, n AS (1))",
+                   tab="data")
+    browser.click("Send rows")
+    enter(copied(browser, "Copy"), home)
+    eventually(lambda: shared.client.rows(f"SELECT * FROM {quoted(NASTY)}") == [[1, "a", 1]])
+    assert not (home / "hacked").exists()
+
+
+def test_command_has_no_credential(browser, start_guarded):
+    node = start_guarded(user("ann", "all", password="secret"))
+    login = basic("ann", "secret")
+    node.client.send("POST", "/db/execute", ["CREATE TABLE t(v REAL)"], login)
+    browser.send_headers(login)
+    try:
+        browser.open(f"http://ann:secret@{node.address}/console/#data")
+        browser.click("Send rows")
+        assert copied(browser, "Copy") == f"""curl 'http://{node.address}/db/rows/t' -d '{{"v":21.5}}'"""
+    finally:
+        browser.open("about:blank")
+        browser.send_headers({})
+
+
+def test_newest_first_is_remembered_for_the_table(page):
+    browser = page(f"{telegraf_table()}; CREATE TABLE other(a); INSERT INTO other VALUES(1), (2)",
+                   tab=link("metrics"))
+    grid = DataPage(browser)
+    assert grid.column(1)[0] == "1"
+    grid.click("Newest first")
+    eventually(lambda: grid.column(1)[:1] == ["400"])
+    grid.show("other")
+    assert grid.column(1) == ["1", "2"]
+    browser.click("metrics")
+    eventually(lambda: grid.column(1)[:1] == ["400"])
+    grid.click("Newest first")
+    eventually(lambda: grid.column(1)[:1] == ["1"])
+
+
+def test_members_of_json_are_columns_that_filter(page):
+    members = [{NASTY: 1, "id": 7}, {NASTY: 2, "a.b": "x"}]
+    values = ", ".join("('" + json.dumps(each).replace("'", "''") + "')" for each in members)
+    browser = page(f"CREATE TABLE t(id INTEGER PRIMARY KEY, j); INSERT INTO t(j) VALUES{values}, ('no JSON')",
+                   tab="data")
+    grid = DataPage(browser)
+    grid.click("JSON as columns")
+    browser.wait_for("Read-only while JSON")
+    for name in (NASTY, "j.id", "a.b"):
+        assert name in browser.text("#data-grid thead")
+    assert grid.column(1) == ["1", "2", "3"]
+    grid.filter(NASTY, "=", "2")
+    assert grid.column(1) == ["2"]
+    grid.click("JSON as columns")
+    eventually(lambda: grid.column(1) == ["1", "2", "3"])
+
+
+def test_telegraf_field_is_charted_by_host(page):
+    browser = page(telegraf_table(), tab="data")
+    grid = DataPage(browser)
+    grid.click("Chart")
+    eventually(lambda: legend(browser))
+    assert "seq" not in browser.run("return document.querySelector('[aria-label=Value]').value")
+    grid.choose("Value", "used_percent")
+    assert legend(browser) == ["web-1\n49.9", "web-2\n69.9"]
