@@ -9,6 +9,7 @@
 #include "storage/command/command.h"
 #include "storage/execution/binder.h"
 #include "storage/execution/description.h"
+#include "storage/execution/first_rows.h"
 #include "storage/execution/request_rules.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/execution/statement_runner.h"
@@ -349,26 +350,57 @@ Error QueryRunner::run_statement(Statement& statement, sql::Keyword keyword,
   const bool drops_rows = !is_last || (replaces_write_ && !flags.unified);
   while (drops_rows && step == Statement::Step::kRow) step = statement.step(error);
   if (step == Statement::Step::kError || !is_last) return error;
+  return pass_result(statement, step, flags, sink);
+}
+
+Error QueryRunner::pass_result(Statement& statement, Statement::Step step,
+                               command::RequestFlags flags, QuerySink& sink) {
+  const auto has_row = [&step] { return step == Statement::Step::kRow; };
   std::vector<std::string> names;
   std::vector<std::string> types;
-  describe_columns(statement, step == Statement::Step::kRow, flags, names, types);
+  describe_columns(statement, has_row(), flags, names, types);
   row_.resize(names.size());
+  Error error;
+  std::optional<FirstRows> first;
+  // On the writer, the first row decides: members of all releases must store the same result.
+  if (has_row() && !flags.native && writes_ == Writes::kFail) {
+    first.emplace(statement, types);
+    while (first->matter() && has_row()) {
+      statement.read_row(row_);
+      if (lacks_memory_) return {};
+      if (!first->add(row_)) break;
+      step = statement.step(error);
+    }
+    first->correct(types);
+  }
   sink.columns(std::move(names), std::move(types));
-  while (step == Statement::Step::kRow) {
+  if (first) {
+    command::ValuesReader held(first->held().values);
+    for (std::uint64_t i = 0; i < first->held().count; i++) {
+      for (sqlite::ValueView& value : row_) value = held.next();
+      if (!pass_row(sink)) return {};
+    }
+  }
+  for (; has_row(); step = statement.step(error)) {
     statement.read_row(row_);
-    if (lacks_memory_) return {};
-    if (bytes_max_ && is_too_large(row_)) {
-      too_long_ = true;
-      return {};
-    }
-    unwanted_ = !sink.row(row_);
-    if (unwanted_) return {};
-    if (const std::size_t kept = sink.kept_bytes(); kept >= sqlite::AllocationGuard::kLargeBytes) {
-      if (!reserve(std::bit_ceil(kept))) return {};  // in few steps
-    }
-    step = statement.step(error);
+    if (!pass_row(sink)) return {};
   }
   return error;
+}
+
+bool QueryRunner::pass_row(QuerySink& sink) {
+  if (lacks_memory_) return false;
+  if (bytes_max_ && is_too_large(row_)) {
+    too_long_ = true;
+    return false;
+  }
+  if (!sink.row(row_)) {
+    unwanted_ = true;
+    return false;
+  }
+  const std::size_t kept = sink.kept_bytes();
+  // In few steps.
+  return kept < sqlite::AllocationGuard::kLargeBytes || reserve(std::bit_ceil(kept));
 }
 
 }  // namespace rqlite::execution

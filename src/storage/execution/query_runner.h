@@ -67,6 +67,11 @@ class QueryRunner {
   // Only the last statement of a text has a result.
   sqlite::Error run_statement(sqlite::Statement& statement, sql::Keyword keyword,
                               command::RequestFlags flags, QuerySink& sink, bool is_last = true);
+  // Passes the columns and rows of a statement after its first `step`, which has succeeded.
+  sqlite::Error pass_result(sqlite::Statement& statement, sqlite::Statement::Step step,
+                            command::RequestFlags flags, QuerySink& sink);
+  // Passes `row_`. Returns whether the statement goes on.
+  bool pass_row(QuerySink& sink);
 
   sqlite::Connection& connection_;
   sqlite::StatementCache& cache_;

@@ -158,6 +158,17 @@ def test_timings_of_a_query(client):
                         r'\],"time":[\d.e-]+\}', reply.text)
 
 
+def test_later_rows_decide_the_type_of_an_expression_only_in_reads(client):
+    client.must("CREATE TABLE readings(fields TEXT)", "INSERT INTO readings VALUES('[20]'), ('[20.5]')")
+    read = "SELECT fields ->> 0 AS now, lag(fields ->> 0) OVER () AS earlier FROM readings"
+    result = {"columns": ["now", "earlier"], "types": ["real", "integer"], "values": [[20, None], [20.5, 20]]}
+    for path in ("/db/query", "/db/query?level=strong", "/db/request"):
+        assert client.send("POST", path, [read]).results == [result]
+    # Members store the results of a write, so all releases must compute the same.
+    written = client.send("POST", "/db/request", [read, "DELETE FROM readings"])
+    assert written.results[0] == {**result, "types": ["integer", ""]}
+
+
 def test_table_info_has_types_of_its_first_row(client):
     client.must("CREATE TABLE pets(id INTEGER NOT NULL PRIMARY KEY, name TEXT)")
     assert client.query(["PRAGMA table_info(pets)"]).text == (

@@ -75,6 +75,14 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     assert node.client.send("POST", f"/activity?stop={read['id']}").status == 404
 
 
+def test_a_read_that_is_stopped_after_its_first_row_fails(node):
+    path = "/db/query?q=" + quote(f"SELECT 1 UNION ALL SELECT ({ENDLESS})")
+    reader, replies = in_background(lambda: node.new_client().send("GET", path))
+    stop(node, *eventually(lambda: running(node, "")))
+    reader.join()
+    assert [reply.results[0]["error"] for reply in replies] == ["the statement was stopped"]
+
+
 def test_an_id_does_not_stop_a_write(start_pausable):
     node = start_pausable()
     with paused(node):

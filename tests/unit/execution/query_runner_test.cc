@@ -132,6 +132,39 @@ TEST_F(QueryRunnerTest, ReportsColumnsAndRows) {
             "a/integer b/text: 1|x, 2|y; r; ");
 }
 
+TEST_F(QueryRunnerTest, TypeOfAnExpressionFitsAllItsValues) {
+  const auto type_of = [this](const std::string& values) {
+    const std::string text = run({"SELECT +column1 AS v FROM (VALUES " + values + ")"});
+    return text.substr(0, text.find(':'));
+  };
+  EXPECT_EQ(type_of("(20), (20.5), (21)"), "v/real");
+  EXPECT_EQ(type_of("(NULL), (1), (NULL)"), "v/integer");
+  EXPECT_EQ(type_of("(NULL), (1), (0.5)"), "v/real");
+  EXPECT_EQ(type_of("(NULL), ('a')"), "v/text");
+  EXPECT_EQ(type_of("(NULL), (NULL)"), "v");
+  // No type fits these.
+  EXPECT_EQ(type_of("(NULL), (1), ('a')"), "v");
+  EXPECT_EQ(type_of("(1), (0.5), (x'00')"), "v/integer");
+}
+
+TEST_F(QueryRunnerTest, DeclaredTypeStaysWhateverTheValues) {
+  ASSERT_TRUE(writer_->execute("CREATE TABLE u(n INTEGER); INSERT INTO u VALUES(1), (1.5)").ok());
+  EXPECT_TRUE(run({"SELECT n, +n AS e FROM u"}).starts_with("n/integer e/real: 1|1, "));
+}
+
+TEST_F(QueryRunnerTest, RowsBeyondThoseThatGiveTheTypesFollowInOrder) {
+  std::string expected = "v/integer: 1";
+  for (int i = 2; i <= 10'000; i++) expected += ", " + std::to_string(i);
+  EXPECT_EQ(run({"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 10000) "
+                 "SELECT i + 0 AS v FROM n"}),
+            expected);
+}
+
+TEST_F(QueryRunnerTest, ErrorFollowsTheRowsThatWereHeldBack) {
+  EXPECT_EQ(run({"SELECT iif(a = 1, 7, json(b)) AS v FROM t"}),
+            "v/integer: 7 error: malformed JSON");
+}
+
 TEST_F(QueryRunnerTest, LimitedUserDoesNotGetTheCachedStatementOfAnother) {
   const Bytes limits = sqlite::UserLimits::encode({});
   Query limited;
