@@ -95,4 +95,22 @@ char detect_separator(BytesView text) {
   return best;
 }
 
+std::optional<char> separator_behind_padding(BytesView text) {
+  if (detect_separator(text) != ',') return std::nullopt;
+  Bytes unpadded;
+  while (!text.empty()) {
+    const BytesView line = text.substr(0, text.find_first_of("\r\n"));
+    const BytesView end = text.substr(line.size(), 1);
+    (unpadded += line.substr(0, line.find_last_not_of(',') + 1)) += end;
+    text.remove_prefix(line.size() + end.size());
+  }
+  const char separator = detect_separator(unpadded);
+  if (separator == ',' || separator == RowReader::kNoSeparator) return std::nullopt;
+  // Rows that end with empty fields look alike, but the commas of their header separate names.
+  const std::size_t comma = unpadded.find(',');
+  if (comma == Bytes::npos || !has_only_text_commas(unpadded)) return std::nullopt;
+  if (unpadded.find(separator) > unpadded.find_first_of("\r\n", comma)) return std::nullopt;
+  return separator;
+}
+
 }  // namespace rqlite::csv

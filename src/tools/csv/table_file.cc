@@ -112,7 +112,13 @@ Status TableFile::find_separator(std::optional<char> known) {
   const std::optional<char> declared = declared_separator(start);
   survey_.declares_separator = declared.has_value();
   survey_.separator = known ? *known : declared ? *declared : detect_separator(start);
-  return {};
+  const std::optional<char> other =
+      known || declared ? std::nullopt : separator_behind_padding(start);
+  if (!other) return {};
+  // Neither is right: with the other one, the padding would become a part of the last field.
+  const std::string name = *other == '\t' ? "tabs" : std::string{'\'', *other, '\''};
+  return invalid("the fields seem to be separated by " + name +
+                 ", but lines end with commas. Remove those commas, or use --separator X");
 }
 
 Status TableFile::look_at_rows(const std::vector<std::string>& nulls,

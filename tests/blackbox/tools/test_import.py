@@ -51,6 +51,15 @@ def test_import_refuses_a_separator_that_splits_only_values(script, tmp_path):
     assert "does not split" in script(".separator |", f".import {tmp_path}/tags new")
 
 
+def test_import_does_not_split_a_padded_file_at_its_decimal_commas(script, tmp_path):
+    content = "day;level;flow;,,\nMon;1,5;20,25;\nTue;2;19,75;,\n"
+    assert imported(script, tmp_path, content) == (
+        "ERR! FILE: the fields seem to be separated by ';', but lines end with commas. Remove those "
+        "commas, or use --separator X\n")
+    imported(script, tmp_path, content, "--separator ; FILE new")
+    assert script.node.client.column("SELECT flow FROM new") == ["20,25", "19,75"]
+
+
 def test_import_says_that_numbers_become_text(script, tmp_path):
     (tmp_path / "sales").write_text("amount\n9.5\n100\n")
     done = script.run("", f".import {tmp_path}/sales new")

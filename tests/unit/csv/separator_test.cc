@@ -39,6 +39,20 @@ TEST(SeparatorTest, QuotedTextAndTitlesDoNotCount) {
   EXPECT_EQ(detect_separator("Sales, by region\n\nid;sum\n1;2\n3;4\n"), ';');
 }
 
+TEST(SeparatorTest, PaddingWithCommasHidesTheSeparator) {
+  EXPECT_EQ(separator_behind_padding("day;a;b;,,\nMon;1,5;2,5;\nTue;2;1,5;,\n"), ';');
+  EXPECT_EQ(separator_behind_padding("name;n,,\r\nMiller, Jane;1,5\r\nAnn;2,,\r\n"), ';');
+  EXPECT_EQ(separator_behind_padding("Levels,\n,\nday\ta,\nMon\t1,5\nTue\t2,\n"), '\t');
+}
+
+TEST(SeparatorTest, EmptyLastFieldsAreNoPadding) {
+  for (const char* text : {"id,tags,note\n1,a;b,\n2,c;d,\n3,e;f,x\n", "1,a;b,\n2,c;d,\n3,e;f,x\n",
+                           "id, tags, note\n1, a|b,\n2, c|d,\n3, e|f, x\n", "tags,\na;b,\nc;d,\n",
+                           "1,2,\n3,,\n", "n,\n1,5\n2,\n", "a;b\n1,5;2\n", ",,\n", ""}) {
+    EXPECT_EQ(separator_behind_padding(text), std::nullopt) << text;
+  }
+}
+
 TEST(SeparatorTest, ExcelsFirstLineDeclaresIt) {
   EXPECT_EQ(declared_separator("sep=;\r\na;b"), ';');
   EXPECT_EQ(declared_separator("\"SEP=|\"\na|b"), '|');
