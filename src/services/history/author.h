@@ -15,6 +15,8 @@ struct Author {
   [[nodiscard]] bool has_sent(const command::RequestReader& request) const {
     return request.user().name == user && (!is_tool || request.flags().is_of_tool);
   }
+
+  friend bool operator==(const Author&, const Author&) = default;
 };
 
 }  // namespace rqlite::history

@@ -5,6 +5,7 @@
 
 #include "common/base/disk_space.h"
 #include "services/history/budget.h"
+#include "services/history/replayed_range.h"
 #include "services/history/rewind.h"
 
 namespace rqlite::history {
@@ -13,6 +14,7 @@ PastState::PastState(Source& source, FileSystem& files, std::string path)
     : source_(source), files_(files), path_(std::move(path)) {}
 
 PastState::~PastState() {
+  range_.reset();
   replayer_.reset();
   // Errors leave only files that the next start deletes.
   for (const char* suffix : {"", "-wal", "-shm"}) (void)files_.remove(path_ + suffix);
@@ -67,6 +69,7 @@ bool PastState::is_on_the_way_to(Point point, const Catalog& catalog) const {
 Status PastState::advance(Point point, Progress& progress) {
   constexpr std::uint64_t kWritesBetweenClaims = 1000;
   CHECK(point_ <= point);
+  range_.reset();  // its reader would keep this state out of the main file
   const Result<Catalog> catalog = source_.catalog();
   if (!catalog.ok()) return catalog.error();
   RETURN_IF_ERROR(catalog->interval_of(point).status());
@@ -93,6 +96,10 @@ Status PastState::advance(Point point, Progress& progress) {
   point_ = point;
   return claim_space(0);
 }
+
+void PastState::keep_range(std::unique_ptr<ReplayedRange> range) { range_ = std::move(range); }
+
+std::unique_ptr<ReplayedRange> PastState::take_range() { return std::move(range_); }
 
 Status PastState::keep_as(const std::string& path) {
   replayer_.reset();

@@ -13,6 +13,8 @@
 
 namespace rqlite::history {
 
+struct ReplayedRange;
+
 // The database as it was at one point, in a SQLite file of its own, in WAL mode. Open readers on
 // path(), and close them before the destructor deletes the file.
 //
@@ -39,6 +41,11 @@ class PastState {
   // As Replayer::watch_rows().
   void watch_rows(const sqlite::RowWatcher& watcher) { replayer_->watch_rows(watcher); }
 
+  // Keeps the range that has led to this state for a later job, until the next advance().
+  void keep_range(std::unique_ptr<ReplayedRange> range);
+  // Null if none is kept.
+  std::unique_ptr<ReplayedRange> take_range();
+
   // Syncs the file and renames it to `path`, where it stays. Only destroy *this afterwards.
   Status keep_as(const std::string& path);
 
@@ -54,6 +61,7 @@ class PastState {
   Point point_;
   std::unique_ptr<File> file_;
   std::unique_ptr<Replayer> replayer_;
+  std::unique_ptr<ReplayedRange> range_;
 };
 
 }  // namespace rqlite::history

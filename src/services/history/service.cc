@@ -29,6 +29,13 @@ Result<PastState*> Service::Context::open(Point point, bool inexact) {
   return open_for(StateCache::Use::kAdvance, point, inexact);
 }
 
+PastState* Service::Context::reopen(Point point, bool inexact) {
+  CHECK(may_open_);
+  if (!progress_->check().ok()) return nullptr;  // as in open_for()
+  service_.states_.release(progress_);
+  return service_.states_.reopen(progress_, point, inexact);
+}
+
 Result<PastState*> Service::Context::open_to_read(Point point, bool inexact) {
   Result<PastState*> state = open_for(StateCache::Use::kRead, point, inexact);
   may_open_ = false;

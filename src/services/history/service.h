@@ -44,6 +44,8 @@ class Service {
     // The state lasts until the next open() or the job's end: close all connections to it before.
     // Later jobs reuse it, so only advance() may change it.
     Result<PastState*> open(Point point, bool inexact);
+    // Like open(), but only if an earlier job has left this very state. Otherwise null.
+    PastState* reopen(Point point, bool inexact);
     // As PastState::advance(), for the state of open().
     Status advance(Point point);
     // Like open(), but lets the next job begin. The job must not open or advance a state

@@ -39,6 +39,17 @@ Result<PastState*> StateCache::open(const User& user, Point point, bool inexact,
   return make(user, point, inexact, (*interval)->base);
 }
 
+PastState* StateCache::reopen(const User& user, Point point, bool inexact) {
+  {
+    MutexLock lock(mutex_);
+    if (copies_.empty() || !copies_.back().users.empty() || copies_.back().point != point) {
+      return nullptr;
+    }
+  }
+  // Meanwhile, a sweep can only have deleted it, and older copies are not kept.
+  return take_newest(user, inexact);
+}
+
 PastState* StateCache::join_readers(const User& user, Point point, bool inexact) {
   const std::uint64_t revision = recorder_.report().revision;
   MutexLock lock(mutex_);

@@ -45,6 +45,9 @@ class StateCache {
   // many copies are being read.
   Result<PastState*> open(const User& user, Point point, bool inexact, Use use) EXCLUDES(mutex_);
   Status advance(const User& user, Point point) EXCLUDES(mutex_);
+  // Like open(), but returns the newest copy as its last user has left it. Null unless that copy is
+  // unused and at `point`.
+  PastState* reopen(const User& user, Point point, bool inexact) EXCLUDES(mutex_);
   void release(const User& user) EXCLUDES(mutex_);
 
   // Deletes the copies that are idle or no longer in history. Also cancels their users, after a new

@@ -65,13 +65,35 @@ Result<std::unique_ptr<RecordedPast>> RecordedPast::open(
     const sqlite::ConnectionSettings& settings) {
   std::unique_ptr<RecordedPast> past(new RecordedPast(job, range, settings));
   RETURN_IF_ERROR(past->check_range());
-  const Result<history::PastState*> state = job.open(range.first.before(), inexact);
-  if (!state.ok()) return state.error();
-  RETURN_IF_ERROR(past->hold_state((*state)->path(), past->before_));
-  RETURN_IF_ERROR(author ? past->authors_.replay(job, **state, range, *author)
-                         : job.advance(range.last.after()));
-  RETURN_IF_ERROR(past->hold_state((*state)->path(), past->after_));
+  if (!past->take_kept_states(author, inexact)) RETURN_IF_ERROR(past->replay(author, inexact));
+  RETURN_IF_ERROR(past->hold_state(past->state_->path(), past->after_));
   return past;
+}
+
+bool RecordedPast::take_kept_states(const std::optional<history::Author>& author, bool inexact) {
+  state_ = job_.reopen(range_.last.after(), inexact);
+  if (state_ == nullptr) return false;
+  std::unique_ptr<history::ReplayedRange> kept = state_->take_range();
+  if (!kept || kept->range.first != range_.first || kept->author != author) return false;
+  replayed_ = std::move(kept);
+  return true;
+}
+
+Status RecordedPast::replay(const std::optional<history::Author>& author, bool inexact) {
+  const Result<history::PastState*> state = job_.open(range_.first.before(), inexact);
+  if (!state.ok()) return state.error();
+  state_ = *state;
+  replayed_ = std::make_unique<history::ReplayedRange>(history::ReplayedRange{range_, author});
+  RETURN_IF_ERROR(hold_state(state_->path(), replayed_->before));
+  return author ? replayed_->authors.replay(job_, *state_, range_, *author)
+                : job_.advance(range_.last.after());
+}
+
+void RecordedPast::keep_states() {
+  // After an error, SQLite may have ended the transaction that holds the earlier state.
+  if (before().is_autocommit()) return;
+  before().end_watch();  // which refers to this job
+  state_->keep_range(std::move(replayed_));
 }
 
 Status RecordedPast::check_range() {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "services/history/replayed_range.h"
 #include "services/history/service.h"
 #include "services/undo/past.h"
 
@@ -19,13 +20,17 @@ class RecordedPast final : public Past {
                                                     bool inexact,
                                                     const sqlite::ConnectionSettings& settings);
 
-  sqlite::Connection& before() override { return *before_; }
+  // Leaves both states to the next job, if that has the same range and author. A past state cannot
+  // go back, so it would need another copy of the database. Only destroy *this afterwards.
+  void keep_states();
+
+  sqlite::Connection& before() override { return *replayed_->before; }
   sqlite::Connection& after() override { return *after_; }
   Result<std::unique_ptr<sqlite::Connection>> open_scratch() override {
     return sqlite::Connection::open_writer(after_->path(), vfs_, false, settings_.extensions);
   }
   [[nodiscard]] const history::RowAuthors* authors() const override {
-    return authors_.has_others() ? &authors_ : nullptr;
+    return replayed_->authors.has_others() ? &replayed_->authors : nullptr;
   }
   Status read_undone(const Visit& visit) override;
   Result<bool> read_earlier(history::Point from, const Visit& visit) override;
@@ -41,6 +46,9 @@ class RecordedPast final : public Past {
         unread_(range.last.after()) {}
 
   Status check_range();
+  // Both set `state_` and `replayed_`. The first returns false if no job has kept them.
+  bool take_kept_states(const std::optional<history::Author>& author, bool inexact);
+  Status replay(const std::optional<history::Author>& author, bool inexact);
   // A connection that keeps seeing the state that the file has now.
   Status hold_state(const std::string& path, std::unique_ptr<sqlite::Connection>& connection);
 
@@ -48,9 +56,9 @@ class RecordedPast final : public Past {
   const history::WriteRange range_;
   const sqlite::ConnectionSettings& settings_;
   sqlite::EntryVfs vfs_;
-  history::RowAuthors authors_;
   history::Point unread_;  // where the next read_later() begins
-  std::unique_ptr<sqlite::Connection> before_;
+  history::PastState* state_ = nullptr;
+  std::unique_ptr<history::ReplayedRange> replayed_;
   std::unique_ptr<sqlite::Connection> after_;
 };
 

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from node import eventually
+from past import copies, erase
 
 at_scale = pytest.mark.skipif(not os.environ.get("RQLITE_AT_SCALE"), reason="RQLITE_AT_SCALE is not set")
 
@@ -68,6 +69,40 @@ def test_preview_refusal_and_skip(shop):
     assert shop.rows("SELECT * FROM orders") == [[20, 2]]
     assert shop.value("PRAGMA foreign_keys") == 1
     assert shop.value("SELECT count(*) FROM temp.sqlite_schema") == 0
+
+
+def test_undo_reuses_the_copy_of_its_preview_and_sees_later_writes(start_node):
+    node = start_node()
+    client = recording(node)
+    write(client, PEOPLE, "INSERT INTO people VALUES (1, 'ann'), (2, 'bob'), (3, 'cy')")
+    bad = write(client, "UPDATE people SET name = 'x'")
+    assert undo(client, bad, "GET")["conflicts"] == []
+    [copy] = copies(node)
+    write(client, "UPDATE people SET name = 'later' WHERE id = 2", "INSERT INTO people VALUES (4, 'dee')")
+    client.send("POST", "/snapshot")
+    assert [each["key"] for each in undo(client, bad, "GET")["conflicts"]] == ["id=2"]
+    assert undo(client, f"{bad}?skip=1")["restored"] == 2
+    assert client.column("SELECT name FROM people") == ["ann", "later", "cy", "dee"]
+    assert copies(node) == [copy]
+
+
+def test_preview_serves_no_other_range_user_or_state(start_node):
+    node = start_node()
+    client = recording(node)
+    write(client, PEOPLE)
+    first, last = (write(client, f"INSERT INTO people VALUES ({n}, 'x')") for n in (1, 2))
+    for what, rows in ((last, 1), (f"{first}-{last}", 2), (first, 1), (last, 1)):
+        assert undo(client, what, "GET")["tables"][0]["remove"] == rows
+    assert "has no write" in undo(client, f"{last}?user=nobody", status=400)
+    undo(client, last, "GET")
+    # A backup reads only the main file, which lacks the write while the preview's state is kept.
+    backup = client.send("GET", f"/db/backup?at={last}").body
+    undo(client, last, "GET")
+    erase(node)
+    assert not copies(node)
+    write(client, "DELETE FROM people")
+    client.send("POST", "/db/load", backup)
+    assert client.column("SELECT id FROM people") == [1, 2]
 
 
 def test_migration_is_undone_redone_and_undone_by_script(shop):

@@ -62,6 +62,19 @@ TEST_F(StateCacheTest, ReusesCopyUnlessItMustGoBack) {
   EXPECT_FALSE(*files.exists("/data/scratch/past1"));
 }
 
+TEST_F(StateCacheTest, ReopensOnlyAnUnusedCopyOfThatState) {
+  const User next = std::make_shared<Progress>();
+  const Point point{first_ + 1, 0};
+  EXPECT_EQ(cache_->reopen(next, point, false), nullptr);
+  const User reader = hold(first_);
+  EXPECT_EQ(cache_->reopen(next, point, false), nullptr);
+  cache_->release(reader);
+  EXPECT_EQ(cache_->reopen(next, {first_ + 2, 0}, false), nullptr);
+  EXPECT_NE(cache_->reopen(next, point, false), nullptr);
+  cache_->release(next);
+  EXPECT_EQ(cache_->reopen(next, point, /*inexact=*/true), nullptr);
+}
+
 TEST_F(StateCacheTest, InexactCopyDoesNotServeExactRead) {
   inexact = true;
   hold(first_);

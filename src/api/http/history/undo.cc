@@ -192,8 +192,12 @@ Status run_undo(LocalNode& node, const UndoRequest& asked, history::Service::Con
       history::summarize_range(*catalog, asked.options.range, asked.author, job.progress());
   if (!summary.ok()) return summary.error();
   RETURN_IF_ERROR(live.open_reader());
-  undo::Undo undo(asked.options, **past, live, job.progress());
-  return answer_undo(asked, *summary, undo, reply);
+  {
+    undo::Undo undo(asked.options, **past, live, job.progress());
+    RETURN_IF_ERROR(answer_undo(asked, *summary, undo, reply));
+  }
+  if (!asked.applies) (*past)->keep_states();
+  return {};
 }
 
 void undo_here(LocalNode& node, net::Request& request, const std::shared_ptr<net::Reply>& reply,
