@@ -391,8 +391,9 @@ std::vector<std::string> ImportPlan::filled_columns() const {
 
 std::string advice_on_text(std::string_view text, csv::ValueKind kind) {
   if (csv::may_be_null(text)) {
+    const bool needs_quotes = text.empty() || trimmed(text) != text;
     return fmt::format("; --null {} stores NULL instead",
-                       trimmed(text).empty() ? fmt::format("'{}'", text) : std::string(text));
+                       needs_quotes ? fmt::format("'{}'", text) : std::string(text));
   }
   std::string advice;
   const auto add = [&](std::string_view option, std::string_view value) {

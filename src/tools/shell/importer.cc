@@ -12,10 +12,10 @@
 #include "common/base/text.h"
 #include "common/base/worker.h"
 #include "common/sql/scanner.h"
-#include "tools/csv/column_type.h"
 #include "tools/csv/input_file.h"
 #include "tools/csv/number_text.h"
 #include "tools/output/sql_literal.h"
+#include "tools/shell/type_survey.h"
 
 namespace rqlite::shell {
 namespace {
@@ -49,21 +49,6 @@ std::string_view noun_of(csv::ValueKind kind, bool is_one) {
       return is_one ? "a date such as 2024-01-31" : "dates such as 2024-01-31";
   }
   return "";
-}
-
-// Whether a user should check how an inferred type reads the value. Without a decimal separator,
-// that is 2.500 or 1,5. With one, it is a number that loses separators, as 10.100.100.100 would.
-bool is_doubtful(std::string_view text, std::optional<char> decimal) {
-  std::string number;
-  if (decimal) return csv::read_number(text, *decimal, number) && number.size() < text.size();
-  const auto has = [text](char c) { return text.find(c) != std::string_view::npos; };
-  return ((has('.') || has(',')) && csv::read_number(text, ',', number)) ||
-         (has(',') && csv::read_number(text, '.', number));
-}
-
-bool has_comma_between_digits(std::string_view text) {
-  const std::size_t at = text.find(',');
-  return at > 0 && at < text.size() - 1 && is_digit(text[at - 1]) && is_digit(text[at + 1]);
 }
 
 bool is_outcome_unknown(Code code) {
@@ -143,12 +128,9 @@ Status Importer::choose_types() {
     return session_.is_interrupted() ? Status(Code::kFailed, "interrupted") : Status();
   });
   const bool infers = arguments_.infers_types;
-  std::vector<csv::ColumnType> types(plan_.targets.size());
-  const std::optional<char> decimal = arguments_.decimal_separator;
-  std::map<std::size_t, std::string> doubts;  // the first of each column
-  // Spreadsheets separate fields by semicolons where numbers have decimal commas.
-  bool may_have_commas = file_->survey().separator == ';';
-  std::string number;
+  const std::size_t columns = plan_.targets.size();
+  TypeSurvey survey(columns, file_->survey().separator, arguments_.decimal_separator);
+  std::uint64_t first_with_number = 0;  // a row, counted from 0
   csv::Row row;
   // For advice, the first rows are enough.
   for (std::uint64_t n = 0; infers || n < plan_.first_row + csv::TableFile::kFirstRows; n++) {
@@ -156,35 +138,38 @@ Status Importer::choose_types() {
     if (!has_row.ok()) return has_row.error();
     if (!*has_row) break;
     if (n < plan_.first_row || (row.is_blank() && plan_.fields > 1)) continue;
-    for (std::size_t i = 0; i < types.size(); i++) {
+    if (!survey.has_number()) first_with_number = n;
+    for (std::size_t i = 0; i < columns; i++) {
       const auto text = values_->read(row, plan_.targets[i].field, csv::ValueKind::kAny).text;
-      if (!text || (!infers && text->empty())) continue;
-      // A sign such as that of +49 is a part of the value.
-      const bool is_read =
-          decimal && !text->starts_with('+') && csv::read_number(*text, *decimal, number);
-      types[i].add(is_read ? number : *text);
-      may_have_commas |= !text->empty() && has_comma_between_digits(*text);
-      if (doubts.contains(i) || !is_doubtful(*text, decimal)) continue;
-      doubts[i] = fmt::format("\"{}\" in line {}{}", *text, row.line,
-                              decimal ? ", which is read as " + number
-                                      : advice_on_text(*text, csv::ValueKind::kNumber));
+      if (text && (infers || !text->empty())) survey.add(i, *text, row.line);
     }
   }
   if (infers) {
-    for (std::size_t i = 0; i < types.size(); i++) {
-      ImportPlan::Target& target = plan_.targets[i];
-      target.column.type = types[i].name();
-      target.kind = target.column.kind();
-      if (doubts.contains(i) && (decimal ? types[i].is_numeric() : may_have_commas))
-        say_line(target.column.name + " has " + doubts[i]);
-    }
-    if (!arguments_.is_dry_run) say_line("the table is new: " + table_definition());
-  } else if (std::ranges::any_of(types, &csv::ColumnType::is_numeric)) {
+    take_types(survey, first_with_number);
+  } else if (survey.has_numeric_column()) {
     session_.console().advise(
         "all columns of " + arguments_.table +
         " are TEXT, so 9 sorts after 10. To store numbers, import with --infer-types");
   }
   return {};
+}
+
+void Importer::take_types(const TypeSurvey& survey, std::uint64_t first_with_number) {
+  constexpr std::uint64_t kRowsOfUnitsMax = 3;
+  for (std::size_t i = 0; i < plan_.targets.size(); i++) {
+    ImportPlan::Target& target = plan_.targets[i];
+    target.column.type = survey.type(i).name();
+    target.kind = target.column.kind();
+    for (const std::string& note : survey.notes(i)) say_line(target.column.name + " " + note);
+  }
+  if (survey.has_words_above_numbers() && first_with_number <= plan_.first_row + kRowsOfUnitsMax) {
+    say_line(
+        fmt::format("to leave out the rows above the first number: --skip {} --no-header "
+                    "--columns {}",
+                    first_with_number - (file_->survey().declares_separator ? 1 : 0),
+                    columns_argument(plan_.columns())));
+  }
+  if (!arguments_.is_dry_run) say_line("the table is new: " + table_definition());
 }
 
 std::string Importer::table_definition() const {

@@ -14,6 +14,7 @@
 #include "tools/shell/import_plan.h"
 #include "tools/shell/insert_batch.h"
 #include "tools/shell/session.h"
+#include "tools/shell/type_survey.h"
 #include "tools/terminal/progress_bar.h"
 
 namespace rqlite::shell {
@@ -38,6 +39,8 @@ class Importer {
   Result<std::vector<TableColumn>> existing_columns();
   // For a new table: infers the types if that is wanted, or else warns if numbers become text.
   Status choose_types();
+  // `first_with_number` is a row of the file, counted from 0.
+  void take_types(const TypeSurvey& survey, std::uint64_t first_with_number);
   [[nodiscard]] std::string table_definition() const;
   Status create_table();
   Status send_rows();

@@ -86,6 +86,27 @@ def test_inferred_types_name_numbers_with_commas_and_take_decimal(script, tmp_pa
     assert "--decimal" not in imported(script, tmp_path, "a\n2.500\n0.125\n", "--infer-types FILE plain")
 
 
+@pytest.mark.parametrize("content, cause, options", [
+    ("n,depth\n1,9.5\n2,NAN\n3,10.5\n", '"NAN" in line 3', "--null NAN"),
+    ("n,depth\n1,NAN\n2,NAN\n3,10.5\n", '"NAN" in line 2', "--null NAN"),
+    ("n,depth\n1,9.5\n2,  NAN\n3,10.5\n", '"  NAN" in line 3', "--null '  NAN'"),
+    ("n;depth\n1;   9\n3;  11\n4;1\n", '"   9" in line 2', "--decimal ."),
+    ("n,depth\nmin,cm\n1,9.5\n3,10.5\n", '"cm" in line 2', "--skip 2 --no-header --columns n,depth"),
+    ("sep=;\nn;depth\n;cm\n;avg\n1;9\n3;11\n", '"cm" in line 3', "--skip 3 --no-header --columns n,depth"),
+])
+def test_inferred_types_say_what_keeps_numbers_text_and_what_helps(script, tmp_path, content, cause, options):
+    said = imported(script, tmp_path, content, "--infer-types FILE first")
+    assert f"depth is TEXT because of {cause}" in said and options in said
+    assert "because of" not in imported(script, tmp_path, content, f"--infer-types {options} FILE new")
+    assert script.node.client.rows("SELECT n FROM new WHERE depth > 10") == [[3]]
+
+
+def test_inferred_types_do_not_explain_columns_of_words(script, tmp_path):
+    content = "n,title,note\n1,Emma,-\n2,1984,\n3,Ulysses,\n"
+    said = imported(script, tmp_path, content, "--infer-types FILE new")
+    assert len(said.splitlines()) == 2, said
+
+
 def test_import_into_existing_table_reports_bad_rows(script, tmp_path):
     assert imported(script, tmp_path, "3,a\n4,b,c\n5\n1,x\n", "FILE foo") == (
         "FILE:2: expected 2 columns but found 3 - extras ignored\n"
