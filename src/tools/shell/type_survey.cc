@@ -26,6 +26,13 @@ bool has_comma_between_digits(std::string_view text) {
   return at > 0 && at < text.size() - 1 && is_digit(text[at - 1]) && is_digit(text[at + 1]);
 }
 
+// True for 9.5 and 0.125, but 2.500 may mean 2500.
+bool has_decimal_point(std::string_view text) {
+  std::string number;
+  return text.find('.') != std::string_view::npos && csv::is_number(text) &&
+         (trimmed(text, " -").starts_with('0') || !csv::read_number(text, ',', number));
+}
+
 // How a column can be numeric despite this value. Empty if no option helps.
 std::string advice_on_cause(std::string_view text) {
   if (!csv::is_number(text)) return advice_on_text(text, csv::ValueKind::kNumber);
@@ -38,10 +45,7 @@ std::string advice_on_cause(std::string_view text) {
 }  // namespace
 
 TypeSurvey::TypeSurvey(std::size_t columns, char separator, std::optional<char> decimal)
-    : decimal_(decimal),
-      columns_(columns),
-      // Spreadsheets separate fields by semicolons where numbers have decimal commas.
-      may_have_commas_(separator == ';') {}
+    : separator_(separator), decimal_(decimal), columns_(columns) {}
 
 void TypeSurvey::add(std::size_t column, std::string_view text, std::uint64_t line) {
   Column& to = columns_[column];
@@ -56,7 +60,8 @@ void TypeSurvey::add(std::size_t column, std::string_view text, std::uint64_t li
     to.words++;
   }
   if (!to.cause && !to.type.is_numeric()) to.cause = {std::string(text), line};
-  may_have_commas_ |= !text.empty() && has_comma_between_digits(text);
+  has_comma_ |= !text.empty() && has_comma_between_digits(text);
+  has_decimal_point_ = has_decimal_point_ || has_decimal_point(text);
   if (!to.doubt && is_doubtful(text, decimal_)) to.doubt = {std::string(text), line};
 }
 
@@ -67,7 +72,7 @@ bool TypeSurvey::has_numeric_column() const {
 std::vector<std::string> TypeSurvey::notes(std::size_t column) const {
   const Column& of = columns_[column];
   std::vector<std::string> notes;
-  if (of.doubt && (decimal_ ? of.type.is_numeric() : may_have_commas_)) {
+  if (of.doubt && (decimal_ ? of.type.is_numeric() : may_have_decimal_commas())) {
     notes.push_back(describe_doubt(*of.doubt));
     if (of.cause && of.cause->line == of.doubt->line) return notes;
   }
@@ -76,6 +81,13 @@ std::vector<std::string> TypeSurvey::notes(std::size_t column) const {
                                 of.cause->line, advice_on_cause(of.cause->text)));
   }
   return notes;
+}
+
+bool TypeSurvey::may_have_decimal_commas() const {
+  // Spreadsheets separate fields by semicolons where numbers have decimal commas. Tabs and bars are
+  // used everywhere.
+  return has_comma_ || separator_ == ';' ||
+         ((separator_ == '\t' || separator_ == '|') && !has_decimal_point_);
 }
 
 std::string TypeSurvey::describe_doubt(const Value& value) const {

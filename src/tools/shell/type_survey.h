@@ -49,11 +49,14 @@ class TypeSurvey {
     }
   };
 
+  [[nodiscard]] bool may_have_decimal_commas() const;
   [[nodiscard]] std::string describe_doubt(const Value& value) const;
 
+  const char separator_;
   const std::optional<char> decimal_;
   std::vector<Column> columns_;
-  bool may_have_commas_;  // as decimal separators
+  bool has_comma_ = false;          // between digits
+  bool has_decimal_point_ = false;  // that cannot separate thousands
   std::uint64_t first_number_line_ = 0;
   std::string number_;  // only a buffer
 };

@@ -80,10 +80,13 @@ def test_inferred_types_name_numbers_with_commas_and_take_decimal(script, tmp_pa
     assert 'pieces has "2.500" in line 2; --decimal , reads it as 2500' in said
     said = imported(script, tmp_path, content, "--infer-types --decimal , FILE told")
     assert 'pieces has "2.500" in line 2, which is read as 2500' in said
-    for number, other in enumerate(["a;b\n2.500;x\n", "a|b\n2.500|12,5%\n"]):
+    for number, other in enumerate(["a;b\n2.500;x\n", "a|b\n2.500|12,5%\n", "a\tb\n2.500\tx\n"]):
         assert "--decimal ," in imported(script, tmp_path, other, f"--infer-types FILE other{number}")
     assert script.node.client.rows("SELECT * FROM told") == [["+49 30", 0.15, 2500], ["+1 555", 1249.9, 4]]
     assert "--decimal" not in imported(script, tmp_path, "a\n2.500\n0.125\n", "--infer-types FILE plain")
+    for number, point in enumerate(["9.5", "0.125"]):
+        content = f"a\tb\n2.500\t{point}\n"
+        assert "--decimal" not in imported(script, tmp_path, content, f"--infer-types FILE tabs{number}")
 
 
 @pytest.mark.parametrize("content, cause, options", [
