@@ -10,6 +10,7 @@
 #include "api/mcp/protocol.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
+#include "common/base/text.h"
 #include "common/json/json.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/replica/store.h"
@@ -227,9 +228,9 @@ void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply>
     const JsonTree report = activity.report(store != nullptr ? store->applying() : std::nullopt);
     return reply->send(net::Response::json(report.to_json()));
   }
-  const std::int64_t id = request.parameters.number("stop", 0);
-  if (id <= 0) return reply->send(net::Response::text(400, "the parameter stop needs an id"));
-  switch (activity.stop(static_cast<std::uint64_t>(id))) {
+  const std::uint64_t id = to_number(request.parameters.text("stop", "")).value_or(0);
+  if (id == 0) return reply->send(net::Response::text(400, "the parameter stop needs an id"));
+  switch (activity.stop(id)) {
     case Activity::Stop::kDone:
       log("http", "a running read was stopped through /activity");
       return reply->send(net::Response::json("{}"));

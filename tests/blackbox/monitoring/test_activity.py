@@ -68,6 +68,7 @@ def test_a_running_read_is_listed_and_can_be_stopped(node):
     reader, replies = in_background(lambda: node.new_client().send("GET", path))
     [read] = eventually(lambda: running(node))
     assert (read["sql"], read["client"], read["user"], read["forwarded"]) == (ENDLESS, "127.0.0.1", "", False)
+    assert node.client.send("POST", f"/activity?stop={read['id']}abc").status == 400
     stop(node, read)
     reader.join()
     assert [reply.results[0]["error"] for reply in replies] == ["the statement was stopped"]
