@@ -29,6 +29,7 @@ def slow_tests_of(*files):
     (["src/services/transactions/host.h"], "clients server simulation transactions"),
     (["tests/blackbox/support/node.py"], "clients"),
     (["docs/guides/libsql-clients.md"], "clients"),
+    (["docs/guides/connect-your-tools.md"], "clients"),
     (["src/history_tool/main.cc", "src/tools/removed/file.cc"], ""),  # no unit tests
     (["src/common/age/age.cc", "CMakeLists.txt"], "all"),
     (["tests/unit/fakes/seeds.cc"], "all"),
