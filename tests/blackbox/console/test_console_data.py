@@ -70,10 +70,9 @@ def numbers(first, last):
 
 # Browsing.
 
-@pytest.mark.parametrize("script, first", [(STORE, "Data"), ("CREATE TABLE t(a); DROP TABLE t", "Status")],
-                         ids=["tables", "empty"])
-def test_data_is_the_first_page_if_there_are_tables(page, script, first):
-    page(script, "").wait_for(first, "nav [aria-current]")
+@pytest.mark.parametrize("script", [STORE, "CREATE TABLE t(a); DROP TABLE t"], ids=["tables", "empty"])
+def test_data_is_the_first_page(page, script):
+    page(script, "").wait_for("Data", "nav [aria-current]")
 
 
 def test_schema_links_to_the_rows(page):

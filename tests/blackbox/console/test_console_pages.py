@@ -243,7 +243,7 @@ def test_queue_page_resends_and_discards_dead_letters(page, shared):
     browser.wait_for("2 dead letters")
     for text in (*numbers, values[0], "<img src=x", "no such table: ghosts"):
         assert str(text) in browser.text("#letters")
-    assert "ghosts\t2\tno such table: ghosts" in browser.text("#letter-summary")
+    assert "ghosts\tno such table: ghosts\t2" in browser.text("#letter-summary")
     browser.click("Resend")
     browser.wait_for(f"Request {numbers[0]} is stored")
     browser.wait_for("1 dead letter on")
