@@ -84,7 +84,8 @@ def test_other_modules_do_not_see_how_entries_are_applied():
     for name, _, quote, header in includes():
         if quote == '"':
             included[name].append(f"src/{header}")
-    included["cmake/precompiled.h"] = ["src/" + each for each in re.findall('"(.*\\.h)"', text("cmake/precompiled.h"))]
+    precompiled = "cmake/precompiled.h"
+    included[precompiled] = ["src/" + each for each in re.findall('"(.*\\.h)"', text(precompiled))]
     paths = [[name] for name in included if not name.startswith("src/storage/replica/")]
     seen = set()
     while paths:
