@@ -141,6 +141,7 @@ struct ScrubStep {
 //  31 uint64  first_steps
 //  32 bool    is_open, if true; with one request
 //  33 uint64  index of the open entry that this one keeps
+//  34 string  where the awaited backup came from; with field 19, from level 6 on
 //
 // Fields 6, 14, 16, 25 and 33 come without requests. A command with neither is a barrier that a
 // read can wait for; it changes nothing. Field numbers are never reused, because old logs contain

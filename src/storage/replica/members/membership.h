@@ -45,7 +45,8 @@ struct MembershipChange {
   snapshot::Member member;
 };
 
-// Protobuf: 1 fixed64 raft id, 2 string node id, 3 string Raft address, 4 bool non-voter.
+// Protobuf: 1 fixed64 raft id, 2 string node id, 3 string Raft address, 4 bool non-voter,
+// 5 bool demoted.
 Bytes encode_membership_change(const MembershipChange& change);
 // Nullopt for a removal, which carries nothing.
 std::optional<MembershipChange> decode_membership_change(BytesView bytes);
