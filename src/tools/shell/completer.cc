@@ -131,6 +131,7 @@ std::vector<std::string> Completer::table_names(const std::string& start) const 
 // `before` is the line before the word. After "table." only columns of that table can follow.
 std::vector<std::string> Completer::sql_words(std::string_view before,
                                               std::string_view word) const {
+  if (expects_table(before)) return table_names(std::string(word));
   std::vector<std::string> words;
   const SchemaNames names = schema_();
   std::string_view table;
@@ -140,7 +141,6 @@ std::vector<std::string> Completer::sql_words(std::string_view before,
     while (begin > 0 && sql::is_word_character(table[begin - 1])) begin--;
     table.remove_prefix(begin);
   }
-  if (expects_table(before)) return table_names(std::string(word));
   const auto add = [&](const std::string& name) {
     if (starts_ignoring_case(name, word)) words.push_back(sql_name(name));
   };
