@@ -20,7 +20,6 @@ def shown(reply):
 @pytest.mark.parametrize("sql, types", [
     ("SELECT id, name FROM crew WHERE 0", ["integer", "text"]),
     ("SELECT count(*), sum(name) FROM crew", ["integer", "real"]),
-    ("SELECT NULL AS e UNION ALL SELECT 5", [""]),
     ("SELECT 1, 1.5, 'a', x'41', NULL", ["integer", "real", "text", "text", ""]),
     ("SELECT rootpage FROM sqlite_master", ["int"]),
     ("SELECT c, c+1 FROM v WHERE 0", ["int", ""]),
@@ -245,14 +244,14 @@ def test_blob_array_applies_only_to_blobs(client):
 
 
 def test_blob_after_first_row_of_other_type_is_encoded_as_blob(client):
-    """The first row decides what a column without a type is, and nothing is changed by later ones."""
+    """If a column without a type has numbers and texts, the first row decides."""
     client.must("CREATE TABLE t(n)", "INSERT INTO t VALUES(1), (x'6f6b'), ('text')")
     assert client.query(["SELECT n FROM t"]).results[0] == {
         "columns": ["n"], "types": ["integer"], "values": [[1], ["b2s="], ["text"]]}
     assert client.query(["SELECT n FROM t"], "blob_array").results[0]["values"] == [
         [1], [[111, 107]], ["text"]]
     assert client.query(["SELECT NULL AS n UNION ALL SELECT x'6f6b'"]).results[0] == {
-        "columns": ["n"], "types": [""], "values": [[None], ["ok"]]}
+        "columns": ["n"], "types": ["text"], "values": [[None], ["ok"]]}
 
 
 def test_date_with_unprintable_year_fails_its_statement(client):

@@ -20,7 +20,8 @@ using namespace std::chrono_literals;
 // Collects results as text: "a b: 1|x, 2|y; error: …".
 class TextSink final : public QuerySink {
  public:
-  // Accepts at most `rows_max` rows, each of which takes `time_of_row`.
+  // Accepts at most `rows_max` rows, each of which takes `time_of_row`. That time passes between
+  // SQLite's steps only if the first row settles the types, as a text does: see FirstRows.
   TextSink(std::uint64_t rows_max, FakeClock& clock, std::chrono::nanoseconds time_of_row)
       : rows_left_(rows_max), clock_(clock), time_of_row_(time_of_row) {}
 
@@ -259,12 +260,12 @@ TEST_F(QueryRunnerTest, ExpiredDeadlinePreventsExecution) {
 
 TEST_F(QueryRunnerTest, DeadlineInterruptsStatement) {
   const std::string numbers =
-      "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n "
-      "WHERE i < 3 OR i % 10000 = 0";
+      "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+      "SELECT CAST(i AS TEXT) AS i FROM n WHERE n.i < 3 OR n.i % 10000 = 0";
   time_of_row_ = 4s;
   deadline_ = clock_.now() + 10s;
   EXPECT_EQ(run({numbers, "SELECT 1"}),
-            "i/integer: 1, 2, 10000 error: query timeout;  error: query timeout");
+            "i/text: 1, 2, 10000 error: query timeout;  error: query timeout");
   deadline_ = clock_.now() + 10s;
   EXPECT_EQ(run_query(query_of({numbers}, true)),
             "request: sql: transaction has already been committed or rolled back");
@@ -306,7 +307,7 @@ TEST_F(QueryRunnerTest, MuchTimeIsNotShort) {
   // The runner stops it between steps.
   time_of_row_ = 3ms;
   EXPECT_EQ(run_short({"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 200) "
-                       "SELECT i FROM n WHERE i = 1"}),
+                       "SELECT CAST(i AS TEXT) FROM n WHERE i = 1"}),
             "long");
 }
 
@@ -393,8 +394,8 @@ TEST_F(QueryRunnerTest, ASmallReadTakesNeitherMuchTimeNorMuchMemory) {
         .run_if_small(query_of({sql}), deadline_, sink, status);
   };
   const std::string rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ";
-  EXPECT_TRUE(is_small(rows + "500) SELECT i FROM n"));
-  EXPECT_FALSE(is_small(rows + "500) SELECT i FROM n", 1ms));
+  EXPECT_TRUE(is_small(rows + "500) SELECT CAST(i AS TEXT) FROM n"));
+  EXPECT_FALSE(is_small(rows + "500) SELECT CAST(i AS TEXT) FROM n", 1ms));
   EXPECT_FALSE(is_small(rows + "100000) SELECT i FROM n"));
   EXPECT_FALSE(is_small("SELECT length(randomblob(2000000))"));
 }
