@@ -38,7 +38,7 @@ def test_the_queue_shows_its_limits(start_queue):
         "timeout": "1.5s", "in_flight": 0, "waiting_for_room": 0, "accepted": 0, "persisted": 0,
         "applied": 0, "oldest_age": "0s", "failed_requests": 0, "backlog": 0, "dead_letters": 0,
         "spool_bytes": 0, "spool_max_bytes": 1 << 30, "dead_letters_full": False,
-        "node": client.status("store.node_id")}
+        "accepted_requests": 0, "executed_requests": 0, "node": client.status("store.node_id")}
 
 
 def test_queue_shows_waiting_requests(start_queue):
