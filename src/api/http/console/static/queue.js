@@ -53,7 +53,8 @@ function showCharts() {
   const times = points.map(({time}) => time);
   /** @param {string} name @param {keyof Point} key */
   const line = (name, key) => ({name, values: points.map((point) => point[key])});
-  rates.show(times, [line("accepted", "accepted"), line("stored", "stored"), line("failed", "failed")], {
+  // In this order, failures are orange, and stored requests are green.
+  rates.show(times, [line("accepted", "accepted"), line("failed", "failed"), line("stored", "stored")], {
     empty: "Measuring",
   });
   depths.show(times, [line("all", "waiting"), line("backlog on disk", "backlog")]);
