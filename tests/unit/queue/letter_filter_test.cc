@@ -30,6 +30,12 @@ TEST(LetterFilter, ErrorMustBeEqualAsFarAsTheSummaryShowsIt) {
   EXPECT_TRUE(LetterFilter{.error = std::string(kGroupTextBytesMax, 'e')}.selects_whole(letter));
 }
 
+TEST(LetterFilter, GroupTextEndsWithAWholeCharacter) {
+  const std::string start(kGroupTextBytesMax - 1, 'e');
+  EXPECT_EQ(group_text(start + "ä"), start);
+  EXPECT_EQ(group_text(start + "ab"), start + "a");
+}
+
 TEST(LetterFilter, TableSelectsOnlyAPartOfALetterThatDoesMore) {
   const LetterFilter filter{.table = "t"};
   for (const char* sql : {"DELETE FROM t; DELETE FROM u", "CREATE TABLE u(a); DELETE FROM t"}) {

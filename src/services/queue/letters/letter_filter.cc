@@ -1,6 +1,7 @@
 #include "services/queue/letters/letter_filter.h"
 
 #include "common/base/text.h"
+#include "common/base/text_encoding.h"
 #include "common/sql/scanner.h"
 #include "common/sql/statements.h"
 #include "storage/command/request.h"
@@ -40,10 +41,20 @@ std::string written_table(std::string_view statement) {
   return sql::unquoted(token);
 }
 
+std::string_view group_text(std::string_view text) {
+  std::string_view rest = text;
+  std::size_t end = 0;
+  while (!rest.empty()) {
+    take_character(rest);
+    if (text.size() - rest.size() > kGroupTextBytesMax) break;
+    end = text.size() - rest.size();
+  }
+  return text.substr(0, end);
+}
+
 bool LetterFilter::selects_part_of(const DeadLetter& letter) const {
   if (!user.empty() && letter.user().name != user) return false;
-  const auto start = [](std::string_view text) { return text.substr(0, kGroupTextBytesMax); };
-  if (!error.empty() && start(letter.error) != start(error)) return false;
+  if (!error.empty() && group_text(letter.error) != group_text(error)) return false;
   return table.empty() || use_of_table(letter, table).writes_it;
 }
 

@@ -14,12 +14,14 @@ std::string written_table(std::string_view statement);
 
 // So much of an error or a table tells two groups of letters apart.
 inline constexpr std::size_t kGroupTextBytesMax = 300;
+// That part of `text`. It ends with a whole character, so that a client can send it back.
+std::string_view group_text(std::string_view text);
 
 // Selects dead letters by their sender, table and error. An empty text selects all.
 struct LetterFilter {
   std::string user = {};
   std::string table = {};  // in any case
-  std::string error = {};  // its first kGroupTextBytesMax bytes count
+  std::string error = {};  // only its group_text() counts
 
   [[nodiscard]] bool selects_all() const { return user.empty() && table.empty() && error.empty(); }
   // Whether any of its statements is selected.

@@ -35,7 +35,7 @@ std::map<std::string, std::uint64_t> rows_by_table(const DeadLetter& letter) {
 void LetterSummary::add(const DeadLetter& letter) {
   const std::string user(letter.user().name);
   for (const auto& [table, rows] : rows_by_table(letter)) {
-    Group cause{letter.error.substr(0, kGroupTextBytesMax), table};
+    Group cause{std::string(group_text(letter.error)), table};
     if (counts_.size() >= kGroupsMax && !counts_.contains(cause)) cause = other_errors();
     add_count(counts_[std::move(cause)][user], {1, rows});
   }
