@@ -181,12 +181,22 @@ paths:
         - $ref: "#/components/parameters/letter_error"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/limit"
+        - name: count
+          in: query
+          description: Count the selected dead letters instead of listing them.
+          schema: {$ref: "#/components/schemas/Switch"}
       responses:
         "200":
-          description: One JSON object for each dead letter, oldest first.
+          description: One JSON object for each dead letter, oldest first, or their count.
           content:
             application/x-ndjson:
               schema: {type: string}
+            application/json:
+              schema:
+                type: object
+                properties:
+                  selected: {type: integer}
+                  removable: {type: integer, description: Those that DELETE would discard.}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}

@@ -69,6 +69,12 @@ def test_error_selects_letters(node):
     assert failed(node, "DELETE", f"{EVERY}&error=no%20such%20table").json == {"removed": 0}
 
 
+def test_count_says_how_many_letters_a_delete_would_discard(node):
+    node.client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM a", "DELETE FROM b"], ANN)
+    eventually(lambda: failed(node, "GET", "count&table=A").json == {"selected": 3, "removable": 2})
+    assert failed(node, "DELETE", f"{EVERY}&table=A").json == {"removed": 2}
+
+
 def test_user_and_table_select_for_listing_resending_and_discarding(node):
     assert left(node, "user=ann&limit=2") == [("ann", "a"), ("ann", "b")]
     assert left(node, "table=A") == [("ann", "a"), ("bob", "a")]

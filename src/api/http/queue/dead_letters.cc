@@ -187,6 +187,23 @@ void list_letters(LocalNode& node, LetterSelection selection, std::string_view r
   warn("queue", "cannot list the dead letters: {}", status.text());
 }
 
+// The summary cannot tell this: it has no group for most users, and one for each table of a letter.
+net::Response count_letters(queue::DeadLetters& letters, const LetterSelection& selection) {
+  std::uint64_t selected = 0;
+  std::uint64_t removable = 0;
+  const Status status =
+      letters.read(selection.range, [&](const std::vector<queue::DeadLetter>& some) {
+        for (const queue::DeadLetter& each : some) {
+          selected += selection.filter.selects_part_of(each) ? 1 : 0;
+          removable += selection.filter.selects_whole(each) ? 1 : 0;
+        }
+        return true;
+      });
+  if (!status.ok()) return net::Response::text(500, status.text());
+  return net::Response::json(
+      fmt::format(R"({{"selected":{},"removable":{}}})", selected, removable));
+}
+
 net::Response remove_letters(queue::DeadLetters& letters, const LetterSelection& selection) {
   const Result<std::uint64_t> removed = letters.remove(selection.range, selection.filter);
   if (!removed.ok()) {
@@ -297,7 +314,11 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
     return forward_to_node(node, **owner, std::move(request), timeout, std::move(reply),
                            node_not_reached);
   }
-  if (request.method == "GET") {
+  if (request.method == "GET" && request.parameters.has("count")) {
+    node.letter_lister().post([&node, selected, reply] {
+      reply->send(with_node(count_letters(node.queue()->dead_letters(), selected), node));
+    });
+  } else if (request.method == "GET") {
     node.letter_lister().post([&node, selected, reader = node.users().sender_of(request).name,
                                reply] { list_letters(node, selected, reader, *reply); });
   } else if (request.method == "DELETE") {
