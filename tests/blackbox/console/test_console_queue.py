@@ -92,3 +92,23 @@ def test_charts_add_up_the_nodes(browser, fleet):
     eventually(lambda: len(browser.texts("[aria-label=Busiest] tbody tr")) == 2)
     fleet[1].kill()
     browser.wait_for("Node 2 does not respond")
+
+
+def test_confirmation_counts_a_table_in_any_case(browser, fleet):
+    for table in "ttT":
+        fleet[0].client.send("POST", "/db/execute?queue", [f"INSERT INTO {table}(v) VALUES('bad')"], ROOT)
+    eventually(lambda: [each[4] for each in groups(browser)] == ["3", "2", "1"])
+    browser.run("document.querySelector('#letter-summary tbody tr:last-child button:last-child').click()")
+    browser.wait_for("3 dead letters of “root” for “T”", "dialog[open]")
+    browser.click("Cancel")
+
+
+def test_letters_that_write_to_two_tables_count_once_and_can_be_discarded(browser, fleet):
+    send(fleet[1], "good", "t", {"v": "bad"})
+    fleet[0].client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM t", "DELETE FROM late"], ROOT)
+    eventually(lambda: len(groups(browser)) == 4)
+    browser.run("document.querySelector('[data-group*=\"table=late\"] button:last-child').click()")
+    browser.wait_for("1 dead letter of “root” with the error “no such table: late” will be lost", "dialog[open]")
+    browser.click("Discard them")
+    browser.wait_for("1 dead letter discarded")
+    assert letters(fleet) == ["good"]

@@ -2,7 +2,7 @@
 // The part of the Queue page that shows the dead letters of all members, and resends or discards them.
 
 import {ask} from "./api.js";
-import {letterGroups, selectionOf} from "./letter_groups.js";
+import {isSelectable, letterGroups, selectionOf} from "./letter_groups.js";
 import {parseLetter, statementsView} from "./letter_rows.js";
 import {attempt, button, byId, confirmed, count, element, table} from "./page.js";
 
@@ -21,6 +21,8 @@ let shownSummary = "";
 let shownList = "";
 /** @type {Group[]} */
 let groups = [];
+/** @type {{node: string, last: string}[]} The number of the last letter, for each node that has some. */
+let lastLetters = [];
 
 /**
  * Behind a load balancer, the next request may reach another node.
@@ -62,37 +64,55 @@ const resentText = ({stored, failed, skipped}) =>
 
 const resendAll = async () => resentText(JSON.parse(await ask("POST", "/db/queue/failed?all")));
 
+const hasUsers = () => groups.some(({user}) => user);
+
 /** @param {Group} group */
 const describe = ({user, table: name, error}) =>
-  (user && ` of “${user}”`) + (name && ` for “${name}”`) + (error && ` with the error “${error}”`);
+  (user ? ` of “${user}”` : hasUsers() ? " of all users" : "") +
+  (name && ` for “${name}”`) +
+  (error && ` with the error “${error}”`);
 
 /**
- * Sends a request for the group to each node that has a part of it, and adds up their counts. Letters that
- * have arrived since the summary are not affected.
- * @param {string} method @param {Group} group
+ * Sends a request to each path, and adds up the counts of the responses.
+ * @param {string} method @param {string[]} paths
  */
-async function applyTo(method, group) {
+async function askAll(method, paths) {
   /** @type {Record<string, number>} */
   const sums = {};
-  for (const {node, last} of group.places) {
-    const counts = JSON.parse(await ask(method, `${lettersOf(node)}&to=${last}${selectionOf(group)}`));
+  for (const path of paths) {
+    const counts = JSON.parse(await ask(method, path));
     for (const name in counts) sums[name] = (sums[name] ?? 0) + counts[name];
   }
   return sums;
 }
 
-/** @param {Group} group */
-async function resendGroup(group) {
-  const question = `Queue ${count(group.letters, "dead letter")}${describe(group)} again?`;
-  return (await confirmed(question, "Resend them")) ? resentText(await applyTo("POST", group)) : "";
+/**
+ * The paths that select the group's present letters on each node, and what the nodes count there. That may
+ * be more than the summary has for the group.
+ * @param {Group} group
+ */
+async function select(group) {
+  const paths = lastLetters.map(({node, last}) => `${lettersOf(node)}&to=${last}${selectionOf(group)}`);
+  const {selected = 0, removable = 0} = await askAll("GET", paths.map((path) => `${path}&count`));
+  if (!selected) throw new Error(`There are no dead letters${describe(group)}.`);
+  return {paths, selected, removable};
 }
 
 /** @param {Group} group */
-async function discardGroup(group) {
-  const question = `${count(group.letters, "dead letter")}${describe(group)} will be lost for good.`;
+async function resendGroup(group) {
+  const {paths, selected} = await select(group);
+  const question = `Queue ${count(selected, "dead letter")}${describe(group)} again?`;
+  return (await confirmed(question, "Resend them")) ? resentText(await askAll("POST", paths)) : "";
+}
+
+/** @param {Group} group @param {string} [warning] @returns {Promise<string>} */
+async function discardGroup(group, warning = "") {
+  const {paths, selected, removable} = await select(group);
+  if (!removable) return discardGroup({...group, table: ""}, " They write to several tables.");
+  const question = `${count(removable, "dead letter")}${describe(group)} will be lost for good.${warning}`;
   if (!(await confirmed(question, "Discard them"))) return "";
-  const {removed} = await applyTo("DELETE", group);
-  const rest = group.table && removed < group.letters ? " Letters that also write to another table stay." : "";
+  const {removed} = await askAll("DELETE", paths);
+  const rest = removable < selected ? " Letters that also write to another table stay." : "";
   return `${count(removed, "dead letter")} discarded.${rest}`;
 }
 
@@ -115,32 +135,28 @@ const action = (name, work) =>
 /** @param {HTMLElement[]} buttons */
 const actions = (...buttons) => element("span", {class: "actions"}, ...buttons);
 
-/** @param {Group} shown */
-function groupRow(shown) {
-  // The counts may have grown since this row was drawn.
-  const now = () => groups.find((each) => selectionOf(each) === selectionOf(shown) && each.isExact) ?? shown;
-  return [
-    shown.user,
-    shown.table,
-    shown.error || element("i", {}, "all errors"),
-    shown.rows,
-    shown.letters,
-    shown.isExact
-      ? actions(
-          action("Show", () => choose(now())),
-          action("Resend…", () => resendGroup(now())),
-          action("Discard…", () => discardGroup(now())),
-        )
-      : "",
-  ];
-}
+/** @param {Group} group */
+const groupRow = (group) => [
+  group.user || (hasUsers() ? element("i", {}, "others") : ""),
+  group.table,
+  group.error || element("i", {}, "all errors"),
+  group.rows,
+  group.letters,
+  isSelectable(group)
+    ? actions(
+        action("Show", () => choose(group)),
+        action("Resend…", () => resendGroup(group)),
+        action("Discard…", () => discardGroup(group)),
+      )
+    : "",
+];
 
 /** @param {Queues} queues */
 function showSummary(queues) {
   const full = queues.filter(([, queue]) => queue.dead_letters_full).map(([node]) => node);
   const place = /** @type {HTMLElement} */ (byId("letter-summary"));
   // While a sender keeps failing, only the counts change, and a button must stay under the pointer.
-  const shape = JSON.stringify([full, groups.map((each) => [selectionOf(each), each.isExact]).sort()]);
+  const shape = JSON.stringify([full, groups.map(selectionOf).sort()]);
   if (shape === shownSummary) {
     for (const row of place.querySelectorAll("tbody tr")) {
       const group = groups.find((each) => selectionOf(each) === row.getAttribute("data-group"));
@@ -186,6 +202,7 @@ async function letterList(node, total) {
     .split("\n")
     .filter(Boolean)
     .map((line) => letterRow({...parseLetter(line), node}));
+  if (!rows.length) return [];
   const isCut = rows.length === LETTERS_SHOWN_MAX && total > rows.length;
   const amount = isCut ? `The oldest ${rows.length} dead letters` : count(rows.length, "dead letter");
   return [
@@ -198,9 +215,7 @@ async function letterList(node, total) {
 async function showList(queues) {
   const selection = chosen && selectionOf(chosen);
   chosen = groups.find((each) => selectionOf(each) === selection);
-  const listed = queues.filter(
-    ([node, queue]) => queue.dead_letters && (chosen?.places.some((each) => each.node === node) ?? true),
-  );
+  const listed = queues.filter(([, queue]) => queue.dead_letters);
   // New letters come at the end, so they change no list that is cut. The user's own actions clear this.
   const state = JSON.stringify([
     chosen && [selection, Math.min(chosen.letters, LETTERS_SHOWN_MAX * listed.length)],
@@ -223,6 +238,9 @@ export async function showLetters(queues, refresh) {
   };
   const before = groups.reduce((sum, each) => sum + each.letters, 0);
   groups = letterGroups(queues);
+  lastLetters = queues
+    .filter(([, queue]) => queue.dead_letters)
+    .map(([node, queue]) => ({node, last: queue.last_dead_letter}));
   // Somebody else has resent or discarded letters.
   if (groups.reduce((sum, each) => sum + each.letters, 0) < before) shownList = "";
   showSummary(queues);
