@@ -54,8 +54,19 @@ def test_names_stay_text_in_the_command(page, shared, home):
                    tab="data")
     browser.click("Send rows")
     enter(copied(browser, "Copy"), home)
-    eventually(lambda: shared.client.rows(f"SELECT * FROM {quoted(NASTY)}") == [[1, "a", 1]])
+    eventually(lambda: shared.client.rows(f"SELECT * FROM {quoted(NASTY)}") == [[1, "1", 1]])
     assert not (home / "hacked").exists()
+
+
+def test_command_fits_json_blobs_and_defaults(page, shared, home):
+    browser = page("""CREATE TABLE t(doc TEXT CHECK(json_valid(doc)), image BLOB, v REAL DEFAULT 0,
+                        state TEXT DEFAULT 'it''s new', n INT DEFAULT (2 + 3)) STRICT;
+                      CREATE VIEW shown AS SELECT * FROM t""", tab="data")
+    browser.click("Send rows")
+    enter(copied(browser, "Copy"), home)
+    eventually(lambda: shared.client.rows("SELECT * FROM t") == [["1", None, 21.5, "it's new", 5]])
+    DataPage(browser).show("shown")
+    assert "Send rows" not in browser.text("#data-tools")
 
 
 def test_command_has_no_credential(browser, start_guarded):
@@ -112,3 +123,24 @@ def test_telegraf_field_is_charted_by_host(page):
     assert "seq" not in browser.run("return document.querySelector('[aria-label=Value]').value")
     grid.choose("Value", "used_percent")
     assert legend(browser) == ["web-1\n49.9", "web-2\n69.9"]
+    grid.filter("name", "=", "mem")
+    eventually(lambda: "200 rows" in browser.text("#data-count"))
+    assert legend(browser) == ["web-1\n49.9", "web-2\n69.9"], "a filter keeps the choice"
+
+
+def test_live_chart_of_an_empty_table_finds_the_fields_and_splits_many_hosts(page, shared):
+    browser = page(TELEGRAF.schema, tab=f"{link('metrics')}&chart&live")
+    browser.wait_for("There are no rows yet")
+    rows = [("mem", 1767225600_000 + 1000 * second, json.dumps({"host": f"h{host}"}), json.dumps({"used": host}))
+            for second in range(3) for host in range(1, 13)]
+    shared.client.must(f"INSERT INTO metrics(name, timestamp, tags, fields) VALUES {', '.join(map(str, rows))}")
+    eventually(lambda: legend(browser) == [f"h{host}\n{host}" for host in range(1, 7)])
+    assert "6 of 12 lines" in browser.text("#data-grid")
+
+
+def test_filter_on_a_member_survives_a_filter_whose_rows_lack_it(page):
+    browser = page(telegraf_table(), tab=f"{link('metrics')}&json")
+    grid = DataPage(browser)
+    grid.filter("used_percent", ">", "60")
+    grid.filter("name", "=", "cpu")
+    browser.wait_for("No row matches")

@@ -47,7 +47,9 @@ let view;
 /** @param {import("./live.js").Reply} reply */
 function showLiveReply({error, results: [result] = []}) {
   if (error ?? result.error) throw new Error(`These rows may be out of date: ${error ?? result.error}`);
-  if (view?.place.chart) view.showChart(result);
+  // The first rows tell which columns hold JSON.
+  if (view?.isEmpty && result.values?.length && (view.place.chart || view.place.json)) load();
+  else if (view?.place.chart) view.showChart(result);
   else view?.show(pageOf(view.table, view.place, result), loading.signal);
 }
 

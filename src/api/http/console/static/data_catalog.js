@@ -34,6 +34,7 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
  * @property {string} encoding
  * @property {Column[]} columns
  * @property {Term[]} key identifies a row; empty if nothing does
+ * @property {boolean} takesRows it is no view without a trigger for INSERT
  * @property {boolean} hasRowid that is its key
  * @property {boolean} reusesIds a new row may get the primary key of a deleted one
  * @property {Reference[]} references to its parents
@@ -146,7 +147,7 @@ function referencesOf(rows) {
 
 /**
  * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
- * @returns {Promise<Table["whyNot"]>}
+ * @returns {Promise<Pick<Table, "whyNot" | "takesRows">>}
  */
 async function readRefusals(name, columns, signal) {
   const column = quoted(columns.find((each) => !each.isGenerated)?.name);
@@ -159,11 +160,12 @@ async function readRefusals(name, columns, signal) {
     ],
     {signal},
   );
-  return Object.fromEntries(
+  const whyNot = Object.fromEntries(
     ["read", "insert", "update", "delete"].flatMap((right, i) =>
       isRefused(results[i]) ? [[right, `Your user may not ${right} rows here.`]] : [],
     ),
   );
+  return {whyNot, takesRows: !results[1].error || isRefused(results[1])};
 }
 
 /**
@@ -219,7 +221,7 @@ export async function readTable(wanted, signal) {
       : isWithoutRowid
         ? primary.map(([name, down, collation]) => ({name, down: down > 0, notNull: true, collation}))
         : rowidKey(columns, type === "table" && !primary.length);
-  const whyNot = await readRefusals(name, columns, signal);
+  const {whyNot, takesRows} = await readRefusals(name, columns, signal);
   if (!key.length || type === "virtual") {
     const reason = key.length
       ? "Read-only: an edit could put a virtual table out of step with the rows that it indexes."
@@ -231,5 +233,16 @@ export async function readTable(wanted, signal) {
   const reusesIds =
     !primary.length && columns.some(({isKey}) => isKey) && !/\bKEY\b[^,]*\bAUTOINCREMENT\b/i.test(definition);
   const hasRowid = !isWithoutRowid && key.length > 0;
-  return {name, encoding, columns, key, hasRowid, reusesIds, references, children: referencesOf(children), whyNot};
+  return {
+    name,
+    encoding,
+    columns,
+    key,
+    takesRows,
+    hasRowid,
+    reusesIds,
+    references,
+    children: referencesOf(children),
+    whyNot,
+  };
 }

@@ -11,7 +11,7 @@ import {inline} from "./data_sql.js";
 /** @import {Page} from "./data_rows.js" */
 
 const SEARCHED_COLUMNS_MAX = 50;
-const MEMBERS_MAX = 100; // of one column
+const MEMBERS_MAX = 300; // of one column
 const READ_ONLY = "Read-only while JSON is shown as columns.";
 
 /** @param {Page} page */
@@ -55,6 +55,9 @@ export async function withJsonColumns(table, place, signal) {
       return {name, declared: `in ${column.name}`, affinity, preset: null, isMember: true};
     });
   });
+  // A filter may name a member that the rows of the other filters lack.
+  const lacksFiltered = place.filters.some(({name}) => !taken.has(name.toLowerCase()));
+  if (lacksFiltered && filters.length) return withJsonColumns(table, {...place, filters: []}, signal);
   if (!members.length) return table;
   const rowid = table.key.filter(({name}) => table.columns.every((each) => each.name !== name));
   const terms = [...rowid.map(({name}) => `t.${quoted(name)} AS ${quoted(name)}`), "t.*", ...members];

@@ -11,9 +11,20 @@ import {attempt, button, copyButton, element} from "./page.js";
 const SAMPLE_TABLE = `CREATE TABLE IF NOT EXISTS readings(
   seq INTEGER PRIMARY KEY,
   at INTEGER NOT NULL DEFAULT (unixepoch()),
-  sensor TEXT,
+  sensor TEXT DEFAULT 'a',
   celsius REAL
 )`;
+
+const QUOTED = /^'((?:[^']|'')*)'$/;
+
+/**
+ * Whether a sender would leave the column out: the node computes its value, or JSON cannot express it.
+ * @param {Column} column
+ */
+const isLeftOut = ({isGenerated, preset, declared, notNull}) =>
+  isGenerated ||
+  (preset !== null && !QUOTED.test(preset) && !/^(null|[-+.\d]+)$/i.test(preset)) ||
+  (/BLOB/i.test(declared) && !notNull);
 
 /**
  * One word of a POSIX shell.
@@ -23,12 +34,15 @@ const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 
 /** @param {Column} column @returns {string} JSON */
 function sampleValue(column) {
+  const text = QUOTED.exec(column.preset ?? "")?.[1];
+  if (text !== undefined) return JSON.stringify(text.replaceAll("''", "'"));
   if (column.unit) return inUnit(Date.now(), column.unit);
   if (isNamedLikeTime(column)) {
     const date = new Date().toISOString().slice(0, 19).replace("T", " ");
     return column.affinity === "text" ? JSON.stringify(date) : inUnit(Date.now() - (Date.now() % 1000), "seconds");
   }
-  return {integer: "1", real: "21.5", numeric: "21.5", text: '"a"', none: "21.5"}[column.affinity];
+  // This text is also valid JSON. Any other would make each query fail that reads the column with ->>.
+  return {integer: "1", real: "21.5", numeric: "21.5", text: '"1"', none: "21.5"}[column.affinity];
 }
 
 /**
@@ -38,7 +52,7 @@ function sampleValue(column) {
 function curlLine({name, columns, key, hasRowid}) {
   const {origin, pathname} = new URL(apiUrl(`/db/rows/${encodeURIComponent(name)}`), location.href);
   const members = columns
-    .filter((each) => !each.isGenerated && each.preset === null && !(hasRowid && each.name === key[0].name))
+    .filter((each) => !isLeftOut(each) && !(hasRowid && each.name === key[0].name))
     .map((each) => `${JSON.stringify(each.name)}:${sampleValue(each)}`);
   return `curl ${shellWord(origin + pathname)} -d ${shellWord(`{${members.join(",")}}`)}`;
 }

@@ -23,6 +23,9 @@ const COUNT_REST_MS = 2000;
 const COUNT_REST_FACTOR = 10; // times as long as the last count took
 const KEYS = "Double-click or Enter edits · Shift+Enter opens the row · Space selects";
 
+/** @type {Map<string, import("./result_chart.js").Choice>} By table, so that a new filter keeps the chart. */
+const chartChoices = new Map();
+
 /** @param {string} name @param {unknown} isOn @param {string} title @param {() => Place} next */
 const toggle = (name, isOn, title, next) =>
   button(name, () => goTo(next()), {"aria-pressed": String(Boolean(isOn)), title, "data-focus": name});
@@ -68,7 +71,12 @@ export class TableView {
       location.hash = `query?sql=${encodeURIComponent(selectAll(table, place))}`;
     };
     const keys = table.hasRowid ? [table.key[0].name] : [];
-    this.#chart = new ResultChart({keys, isSparse: Boolean(table.from)});
+    this.#chart = new ResultChart({
+      keys,
+      isSparse: Boolean(table.from),
+      choice: chartChoices.get(table.name),
+      onChoice: (choice) => chartChoices.set(table.name, choice),
+    });
     this.scroller = element(
       "div",
       {id: "data-grid"},
@@ -95,7 +103,9 @@ export class TableView {
               withColumnsOf(table, place, {chart: !place.chart}),
             ),
           ]),
-      toggle("Send rows", place.send, "A command that queues a row", () => ({...place, send: !place.send})),
+      table.takesRows
+        ? toggle("Send rows", place.send, "A command that queues a row", () => ({...place, send: !place.send}))
+        : "",
     );
     const add = () => openForm(table, newRow()).then(() => this.scroller.scrollTo({top: 0}));
     this.tools = [
@@ -109,7 +119,7 @@ export class TableView {
     ];
     const reasons = [...new Set(Object.values(whyNot))].join(" ");
     this.parts = [
-      place.send ? sendView(stored) : "",
+      place.send && table.takesRows ? sendView(stored) : "",
       filtersView(table, place, trouble),
       this.scroller,
       element(
@@ -154,6 +164,10 @@ export class TableView {
         : this.place.filters.length || this.place.search
           ? "No row matches."
           : "There are no rows yet.");
+  }
+
+  get isEmpty() {
+    return !this.#nothing.hidden;
   }
 
   get #isPart() {

@@ -22,6 +22,7 @@ const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
 /** @typedef {{columns?: string[], values?: any[][]}} Result of a query, with `blob_array` */
 /** @typedef {"time" | "number" | "label" | "other"} Kind */
 /** @typedef {import("./plots.js").Line} Line */
+/** @typedef {{axis: string, split?: string, drawn: string[]}} Choice the user's, as names of columns */
 
 /**
  * @param {unknown} value a time as SQLite writes it, or Unix time in s, ms, µs or ns
@@ -86,6 +87,8 @@ export class ResultChart {
   #timePlot = new TimePlot();
   #keys;
   #isSparse;
+  #choice;
+  #onChoice;
   /** @type {string[]} */
   #columns = [];
   /** @type {Kind[]} */
@@ -93,7 +96,7 @@ export class ResultChart {
   /** @type {any[][]} */
   #rows = [];
 
-  // The user's choice, as numbers of columns.
+  // What is drawn, as numbers of columns.
   #axis = 0;
   #split = -1;  // the column whose values each get their own lines, or -1
   /** @type {Set<number>} */
@@ -103,10 +106,13 @@ export class ResultChart {
   element = element("figure", {class: "chart result-chart"}, this.#controls, this.#place, this.#note);
 
   /**
-   * @param {{keys?: string[], isSparse?: boolean}} [options] `keys` names columns that are no measurements.
-   *   `isSparse`: a NULL means that the row is about something else, and is no gap in a line.
+   * @param {{keys?: string[], isSparse?: boolean, choice?: Choice, onChoice?: (choice: Choice) => void}} [options]
+   *   `keys` names columns that are no measurements. `isSparse`: a NULL means that the row is about something
+   *   else, and is no gap in a line. `choice` is from an earlier chart.
    */
-  constructor({keys = [], isSparse = false} = {}) {
+  constructor({keys = [], isSparse = false, choice, onChoice} = {}) {
+    this.#choice = choice;
+    this.#onChoice = onChoice;
     this.#keys = keys;
     this.#isSparse = isSparse;
   }
@@ -124,8 +130,29 @@ export class ResultChart {
     if (JSON.stringify([columns, kinds]) !== JSON.stringify([this.#columns, this.#kinds])) {
       this.#columns = columns;
       this.#kinds = kinds;
-      this.#chooseAxis(axesOf(kinds)[0]);
+      if (!this.#restoreChoice()) this.#suggest(axesOf(kinds)[0]);
+      this.#showControls();
     }
+    this.#draw();
+  }
+
+  /** Returns false unless the user has chosen columns, and this result has them. */
+  #restoreChoice() {
+    if (!this.#choice) return false;
+    const axis = this.#columns.indexOf(this.#choice.axis);
+    const drawn = this.#choice.drawn.map((name) => this.#columns.indexOf(name));
+    if (!axesOf(this.#kinds).includes(axis) || drawn.some((column) => this.#kinds[column] !== "number")) return false;
+    this.#axis = axis;
+    this.#drawn = new Set(drawn);
+    const split = this.#columns.findIndex((name) => name === this.#choice?.split);
+    this.#split = this.#splits.includes(split) ? split : -1;
+    return true;
+  }
+
+  #drawChoice() {
+    const drawn = [...this.#drawn].map((column) => this.#columns[column]);
+    this.#choice = {axis: this.#columns[this.#axis], split: this.#columns[this.#split], drawn};
+    this.#onChoice?.(this.#choice);
     this.#draw();
   }
 
@@ -135,47 +162,58 @@ export class ResultChart {
     this.#note.textContent = reason;
   }
 
-  /**
-   * Also suggests the split and, unless one is given, the drawn columns. Rebuilds the controls.
-   * @param {number} axis
-   * @param {number} [value] the only column to draw
-   */
-  #chooseAxis(axis, value) {
-    const numbers = columnsOf(this.#kinds, "number").filter((column) => column !== axis);
-    const measures = value !== undefined ? [value] : numbers.filter((column) =>
-      !NAME_OF_KEY.test(this.#columns[column]) && !this.#keys.includes(this.#columns[column]));
-    const splits = this.#kinds[axis] === "time" ? columnsOf(this.#kinds, "label", "number") : [];
-    const hasList = numbers.length > CHECKBOXES_MAX;
-    this.#axis = axis;
-    this.#split = this.#bestSplit(splits, measures[0]);
-    this.#drawn = new Set(measures.slice(0, this.#split < 0 && !hasList ? STYLES : 1));
-    /** @type {(name: string) => void} */
-    const focus = (name) => this.#controls.querySelector(`[aria-label="${name}"]`)?.focus();
-    this.#controls.replaceChildren(
-      this.#select("Axis", axesOf(this.#kinds), axis, (column) => {
-        this.#chooseAxis(column);
-        focus("Axis");
-      }),
-      splits.length < 2 ? ""
-        : this.#select("Split by", [-1, ...splits], this.#split, (column) => { this.#split = column; }),
-      ...!hasList ? numbers.map((column) => this.#checkbox(column))
-        : [this.#select("Value", measures.length ? numbers : [-1, ...numbers], measures[0], (column) => {
-          this.#chooseAxis(axis, column < 0 ? undefined : column);
-          focus("Value");
-        })]);
+  get #numbers() {
+    return columnsOf(this.#kinds, "number").filter((column) => column !== this.#axis);
+  }
+
+  get #splits() {
+    return this.#kinds[this.#axis] === "time" ? columnsOf(this.#kinds, "label", "number") : [];
   }
 
   /**
-   * The first label that has several values, but few enough for a line each; else one with a single value.
-   * @param {number[]} splits
+   * Suggests the split and, unless one is given, the drawn columns.
+   * @param {number} axis
+   * @param {number} [value] the only column to draw
+   */
+  #suggest(axis, value) {
+    this.#axis = axis;
+    const measures = value !== undefined ? [value] : this.#numbers.filter((column) =>
+      !NAME_OF_KEY.test(this.#columns[column]) && !this.#keys.includes(this.#columns[column]));
+    this.#split = this.#bestSplit(measures[0]);
+    const drawsSeveral = this.#split < 0 && this.#numbers.length <= CHECKBOXES_MAX;
+    this.#drawn = new Set(measures.slice(0, drawsSeveral ? STYLES : 1));
+  }
+
+  #showControls() {
+    /** @type {(name: string, axis: number, value?: number) => void} */
+    const suggestAnew = (name, axis, value) => {
+      this.#suggest(axis, value);
+      this.#showControls();
+      this.#controls.querySelector(`[aria-label="${name}"]`)?.focus();
+    };
+    const numbers = this.#numbers;
+    const [drawn = -1] = this.#drawn;
+    this.#controls.replaceChildren(
+      this.#select("Axis", axesOf(this.#kinds), this.#axis, (column) => suggestAnew("Axis", column)),
+      this.#splits.length < 2 ? ""
+        : this.#select("Split by", [-1, ...this.#splits], this.#split, (column) => { this.#split = column; }),
+      ...numbers.length <= CHECKBOXES_MAX ? numbers.map((column) => this.#checkbox(column))
+        : [this.#select("Value", drawn < 0 ? [-1, ...numbers] : numbers, drawn, (column) =>
+          suggestAnew("Value", this.#axis, column < 0 ? undefined : column))]);
+  }
+
+  /**
+   * The first label that has several values, but few enough for a line each. Else one whose values repeat, as
+   * the names of many hosts do, or one with a single value.
    * @param {number | undefined} value the column that is drawn
    */
-  #bestSplit(splits, value) {
+  #bestSplit(value) {
     const rows = this.#rows.slice(0, ROWS_MAX).filter((row) => value === undefined || row[value] !== null);
-    const labels = splits.filter((column) => this.#kinds[column] === "label")
-      .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}))
-      .filter(({size}) => size <= STYLES);
-    return (labels.find(({size}) => size > 1) ?? labels[0])?.column ?? -1;
+    const labels = this.#splits.filter((column) => this.#kinds[column] === "label")
+      .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}));
+    /** @type {(least: number, most: number) => number | undefined} */
+    const withValues = (least, most) => labels.find(({size}) => least <= size && size <= most)?.column;
+    return withValues(2, STYLES) ?? withValues(2, rows.length / 2) ?? withValues(0, 1) ?? -1;
   }
 
   /**
@@ -190,7 +228,7 @@ export class ResultChart {
       element("option", {selected: column === chosen}, this.#columns[column] ?? "nothing"))));
     select.addEventListener("change", () => {
       choose(columns[select.selectedIndex]);
-      this.#draw();
+      this.#drawChoice();
     });
     return element("label", {}, element("small", {}, name), " ", select);
   }
@@ -202,7 +240,7 @@ export class ResultChart {
   #checkbox(column) {
     const change = () => {
       if (!this.#drawn.delete(column)) this.#drawn.add(column);
-      this.#draw();
+      this.#drawChoice();
     };
     const input = element("input", {type: "checkbox", checked: this.#drawn.has(column), change});
     return element("label", {}, input, " ", this.#columns[column]);
