@@ -9,9 +9,11 @@ namespace {
 
 using Reason = Admission::Reason;
 
-// In seconds of work: the unit of the pace, and what is still too much after a stall.
+// In seconds of work: the unit of the pace, what is still too much after a stall, and what may pass
+// a waiting request.
 constexpr double kUsualWork = 0.1;
 constexpr double kExcessWork = 0.25;
+constexpr double kPassingWork = 0.5;
 // Nothing tells the queue when the cost has changed, or another write has become long.
 constexpr std::chrono::milliseconds kAskEvery{5};
 // How much unused time the pace makes up for.
@@ -79,6 +81,12 @@ std::optional<std::size_t> bytes_after(const Delivery& delivery, const QueueStat
 }
 
 }  // namespace
+
+std::size_t passed_bytes_max(const QueueState& queue) {
+  constexpr double kSecondsPerByteMin = 1e-12;  // the cost is 0 until it is known
+  return static_cast<std::size_t>(kPassingWork /
+                                  std::max(queue.seconds_per_byte, kSecondsPerByteMin));
+}
 
 bool has_capacity(const QueueState& queue, std::size_t bytes) {
   const Batcher::Limits& limits = queue.waiting_limits;

@@ -118,6 +118,10 @@ struct Admission {
 [[nodiscard]] Admission admit(const QueueState& queue, const replica::WriterLoad& writer,
                               const Candidate& candidate, TimePoint now);
 
+// How much may pass a waiting request; see AdmissionQueue. Small requests can be slow ones, so the
+// size of the passed request does not bound its wait.
+[[nodiscard]] std::size_t passed_bytes_max(const QueueState& queue);
+
 // Whether a request of this size is within the limits of those that are not in flight yet.
 [[nodiscard]] bool has_capacity(const QueueState& queue, std::size_t bytes);
 

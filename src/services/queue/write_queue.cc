@@ -378,7 +378,7 @@ std::optional<pacing::Admission> WriteQueue::next_admission(const pacing::QueueS
                                                             const replica::WriterLoad& writer,
                                                             TimePoint now) const {
   if (admissions_.empty() || numbers_.exhausted()) return std::nullopt;
-  const AdmissionQueue::Next next = admissions_.next();
+  const AdmissionQueue::Next next = admissions_.next(pacing::passed_bytes_max(queue));
   return pacing::admit(queue, writer, {next.bytes, fits_spool(next.bytes)}, now);
 }
 
@@ -451,7 +451,7 @@ void WriteQueue::admit_and_expire() {
       const pacing::QueueState queue = state(now);
       const std::optional<pacing::Admission> admission = next_admission(queue, writer, now);
       if (!admission || !admission->is_now()) break;
-      AdmissionQueue::Entry next = admissions_.take_next();
+      AdmissionQueue::Entry next = admissions_.take_next(pacing::passed_bytes_max(queue));
       const std::uint64_t number = enqueue(next, queue, *admission, now);
       decided.emplace_back(std::move(next), number);
     }

@@ -26,8 +26,8 @@ class AdmissionQueueTest : public ::testing::Test {
     line_.enter(++tickets_, sender, {{Bytes(bytes, 'x'), nullptr, TimePoint::max(), {}}});
   }
   std::uint64_t admit() {
-    const std::uint64_t ticket = line_.next().ticket;
-    line_.take_next();
+    const std::uint64_t ticket = line_.next(passed_bytes_max_).ticket;
+    line_.take_next(passed_bytes_max_);
     return ticket;
   }
   std::vector<std::uint64_t> admit_all() {
@@ -38,6 +38,7 @@ class AdmissionQueueTest : public ::testing::Test {
 
   AdmissionQueue line_;
   std::uint64_t tickets_ = 0;
+  std::size_t passed_bytes_max_ = SIZE_MAX;
 };
 
 TEST_F(AdmissionQueueTest, RequestsOfSimilarSizesKeepTheirOrder) {
@@ -47,7 +48,7 @@ TEST_F(AdmissionQueueTest, RequestsOfSimilarSizesKeepTheirOrder) {
 
 TEST_F(AdmissionQueueTest, SmallestPassesAllLargeOnes) {
   for (const std::size_t bytes : {1000U, 1000U, 100U, 10U}) enter(bytes);
-  EXPECT_TRUE(line_.next().passes);
+  EXPECT_TRUE(line_.next(passed_bytes_max_).passes);
   EXPECT_THAT(admit_all(), ElementsAre(4, 3, 1, 2));
 }
 
@@ -59,6 +60,12 @@ TEST_F(AdmissionQueueTest, LessThanItsOwnSizePassesARequest) {
   EXPECT_EQ(admit(), 4U);
   enter(10);
   EXPECT_THAT(admit_all(), ElementsAre(7, 1, 5, 6, 2));
+}
+
+TEST_F(AdmissionQueueTest, LessThanTheLimitPassesARequest) {
+  passed_bytes_max_ = 30;
+  for (const std::size_t bytes : {1000U, 10U, 10U, 10U}) enter(bytes);
+  EXPECT_THAT(admit_all(), ElementsAre(2, 3, 1, 4));
 }
 
 TEST_F(AdmissionQueueTest, SenderDoesNotPassItself) {
@@ -78,7 +85,7 @@ TEST_F(AdmissionQueueTest, CancelledRequestNoLongerCountsForItsSender) {
   enter(1000);
   enter(1000, "a");
   enter(10, "a");
-  EXPECT_EQ(line_.next().ticket, 1U);
+  EXPECT_EQ(line_.next(passed_bytes_max_).ticket, 1U);
   EXPECT_TRUE(line_.take(2).has_value());
   EXPECT_THAT(admit_all(), ElementsAre(3, 1));
 }

@@ -166,6 +166,16 @@ TEST(PacingTest, BuffersKeepAboutHalfOfTheRateBesideAnyNumberOfSmallSenders) {
 
 // Slow statements.
 
+TEST(PacingTest, BufferDoesNotStarveBehindSmallSlowStatements) {
+  PacedNode node;
+  node.add({.connections = 4, .takes = 2ms});
+  node.run(5s);
+  node.add({.rows = 10'000, .every = 5s});
+  const Figures figures = node.run(30s);
+  EXPECT_GT(figures.senders[1].rows_per_second, 1500);
+  EXPECT_LT(figures.senders[1].waits.longest(), 2);
+}
+
 TEST(PacingTest, PlainWriteWaitsLittleBehindSlowStatementsAtFullSpeed) {
   for (const std::chrono::milliseconds takes : {4ms, 50ms, 700ms, 5000ms}) {
     const double seconds = std::chrono::duration<double>(takes).count();

@@ -1,5 +1,6 @@
 #include "services/queue/pacing/admission_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace rqlite::queue {
@@ -28,18 +29,19 @@ std::optional<TimePoint> AdmissionQueue::next_deadline() const {
   return empty() ? std::nullopt : std::optional(deadlines_.begin()->first);
 }
 
-AdmissionQueue::Next AdmissionQueue::next() const {
+AdmissionQueue::Next AdmissionQueue::next(std::size_t passed_bytes_max) const {
   const auto& [oldest_ticket, oldest] = *waiting_.begin();
   const auto [bulk, ticket] = *ranks_.begin();
   if (2 * bulk > rank_of(oldest_ticket, oldest).first) return {oldest_ticket, oldest.bytes()};
   const std::size_t bytes = waiting_.at(ticket).bytes();
   // Each leaves as much as it takes, for still smaller ones.
-  const bool passes = passed_bytes_ == 0 || passed_bytes_ + 2 * bytes <= oldest.bytes();
+  const bool passes =
+      passed_bytes_ == 0 || passed_bytes_ + 2 * bytes <= std::min(oldest.bytes(), passed_bytes_max);
   return passes ? Next{ticket, bytes, true} : Next{oldest_ticket, oldest.bytes()};
 }
 
-AdmissionQueue::Entry AdmissionQueue::take_next() {
-  const Next chosen = next();
+AdmissionQueue::Entry AdmissionQueue::take_next(std::size_t passed_bytes_max) {
+  const Next chosen = next(passed_bytes_max);
   if (chosen.passes) passed_bytes_ += chosen.bytes;
   return *take(chosen.ticket);
 }

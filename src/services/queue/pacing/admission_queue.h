@@ -45,11 +45,12 @@ class AdmissionQueue {
     std::size_t bytes = 0;
     bool passes = false;  // an older request
   };
-  // Precondition: not empty.
-  [[nodiscard]] Next next() const;
+  // No request counts as larger than `passed_bytes_max` for those that pass it. Precondition: not
+  // empty.
+  [[nodiscard]] Next next(std::size_t passed_bytes_max) const;
 
   // These remove and return entries.
-  Entry take_next();  // Precondition: not empty
+  Entry take_next(std::size_t passed_bytes_max);  // Precondition: not empty
   std::optional<Entry> take(std::uint64_t ticket);
   std::vector<Entry> take_late(TimePoint now);
   std::vector<Entry> take_all();
