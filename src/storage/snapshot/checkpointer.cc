@@ -97,6 +97,12 @@ std::uint64_t Checkpointer::main_growth_bytes() const {
   return now.ok() ? after - std::min(after, *now) : 0;
 }
 
+std::uint64_t Checkpointer::main_surplus_bytes() const {
+  const std::uint64_t after = deps_.writer.connection().checkpointed_bytes();
+  const Result<std::uint64_t> now = open_.main()->size();
+  return now.ok() && after > 0 ? *now - std::min(after, *now) : 0;
+}
+
 Status Checkpointer::describe_wal(SnapshotRecord& intent) const {
   intent.wal_bytes = wal_bytes_now();
   intent.wal_header.resize(kWalHeaderBytes);

@@ -54,6 +54,8 @@ class Checkpointer {
   [[nodiscard]] bool has_missed_restart() const { return missed_restart_; }
   // Whether further writes could take the space that a checkpoint needs.
   [[nodiscard]] bool is_space_tight() const { return 2 * main_growth_bytes() > free_bytes(); }
+  // How much a checkpoint of the whole WAL would shorten the main file.
+  [[nodiscard]] std::uint64_t main_surplus_bytes() const;
   // Puts the WAL's size and header into `intent`.
   Status describe_wal(SnapshotRecord& intent) const;
 

@@ -24,7 +24,9 @@ bool Schedule::wants_for_wal(TimePoint now, const Backlog& backlog) const {
   if (options_.wal_bytes_max == 0) return false;
   const std::uint64_t share = view_bytes_ < backlog.wal_bytes ? wal_share() : 0;
   if (backlog.wal_bytes >= std::max(options_.urgent_wal_bytes, share)) return true;
-  return now >= next_check_ && now - taken_at_ >= options_.wal_counts_after &&
+  if (now < next_check_) return false;
+  if (backlog.surplus_bytes >= options_.wal_bytes_max) return true;
+  return now - taken_at_ >= options_.wal_counts_after &&
          backlog.wal_bytes >= options_.wal_bytes_max;
 }
 

@@ -19,6 +19,8 @@ namespace rqlite::snapshot {
 //   - the WAL has outgrown its share of memory and disk
 //   - transactions have copied as many bytes of the WAL's index as the WAL has. Each copies all of
 //     it, so a large WAL would halve their rate
+//   - a checkpoint would shorten the main file by `wal_bytes_max`, as after a VACUUM. This is
+//     checked once in each `interval`
 //   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the last snapshot is some
 //     minutes old. These are the thresholds of the flags, and are checked once in each `interval`.
 //     If the operator has set one, its age is 0
@@ -30,7 +32,8 @@ class Schedule {
   struct Backlog {
     std::uint64_t entries = 0;
     std::uint64_t wal_bytes = 0;
-    bool is_requested = false;  // somebody waits for a snapshot
+    std::uint64_t surplus_bytes = 0;  // of the main file, beyond the database's end
+    bool is_requested = false;        // somebody waits for a snapshot
   };
 
   // `options` must outlive *this.

@@ -135,7 +135,10 @@ Schedule::Backlog Snapshotter::backlog(const AppliedState& applied) const {
 bool Snapshotter::is_wanted(const AppliedState& applied) const {
   Schedule::Backlog waiting = backlog(applied);
   waiting.is_requested |= empties_wal_;
-  return schedule_.wants_snapshot(deps_.clock.now(), waiting);
+  const TimePoint now = deps_.clock.now();
+  // This takes a system call, so it is left out between the checks.
+  if (now >= schedule_.due()) waiting.surplus_bytes = checkpointer_.main_surplus_bytes();
+  return schedule_.wants_snapshot(now, waiting);
 }
 
 void Snapshotter::tidy_up(const AppliedState& applied) {

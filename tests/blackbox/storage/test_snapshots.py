@@ -1,5 +1,7 @@
 """/snapshot and /reap."""
 
+from node import eventually
+
 JSON = "application/json; charset=utf-8"
 
 
@@ -27,3 +29,13 @@ def test_snapshot_accepts_trailing_logs_parameter(client):
         assert client.send("POST", "/snapshot?trailing_logs=" + number).status == 200
     reply = client.send("POST", "/snapshot?trailing_logs=x")
     assert (reply.status, reply.text) == (400, "trailing_logs is not a valid integer\n")
+
+
+def test_vacuum_shrinks_the_file_without_a_request_for_a_snapshot(make_node):
+    node = make_node()
+    node.start()
+    node.client.must("CREATE TABLE t AS SELECT zeroblob(5000000)")
+    assert node.client.send("POST", "/snapshot").status == 200
+    node.client.must("DELETE FROM t")
+    node.client.must("VACUUM")
+    eventually(lambda: (node.data / "db.sqlite").stat().st_size < 100_000, within=60)

@@ -48,6 +48,13 @@ TEST_F(SnapshotScheduleTest, EachUsualThresholdWaitsForItsAge) {
   EXPECT_FALSE(wants(24h, {.entries = 4, .wal_bytes = 9}));
 }
 
+TEST_F(SnapshotScheduleTest, DatabaseThatHasShrunkWaitsOnlyForTheNextCheck) {
+  options_.wal_counts_after = 10min;
+  EXPECT_FALSE(wants(9s, {.entries = 1, .surplus_bytes = 10}));
+  EXPECT_FALSE(wants(10s, {.entries = 1, .surplus_bytes = 9}));
+  EXPECT_TRUE(wants(10s, {.entries = 1, .surplus_bytes = 10}));
+}
+
 TEST_F(SnapshotScheduleTest, WalGrowsToItsShareUnlessTheOperatorHasSetItsSize) {
   schedule_.set_wal_share(1000);
   EXPECT_TRUE(wants(0s, {.entries = 1, .wal_bytes = 100}));
