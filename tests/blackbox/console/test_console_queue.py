@@ -108,7 +108,17 @@ def test_letters_that_write_to_two_tables_count_once_and_can_be_discarded(browse
     fleet[0].client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM t", "DELETE FROM late"], ROOT)
     eventually(lambda: len(groups(browser)) == 4)
     browser.run("document.querySelector('[data-group*=\"table=late\"] button:last-child').click()")
-    browser.wait_for("1 dead letter of “root” with the error “no such table: late” will be lost", "dialog[open]")
+    browser.wait_for("1 dead letter of “root” for “late” with the error “no such table: late” will be lost",
+                     "dialog[open]")
     browser.click("Discard them")
     browser.wait_for("1 dead letter discarded")
     assert letters(fleet) == ["good"]
+
+
+def test_letter_that_writes_to_two_tables_takes_no_other_group_with_it(browser, fleet):
+    send(fleet[0], "root", "late", {"v": 1})
+    fleet[0].client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM t", "DELETE FROM late"], ROOT)
+    eventually(lambda: len(groups(browser)) == 3)
+    browser.run("document.querySelector('[data-group*=\"table=t\"] button:last-child').click()")
+    browser.wait_for("These letters also write to other tables")
+    assert letters(fleet) == ["root", "root"]

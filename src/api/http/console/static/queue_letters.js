@@ -105,11 +105,23 @@ async function resendGroup(group) {
   return (await confirmed(question, "Resend them")) ? resentText(await askAll("POST", paths)) : "";
 }
 
-/** @param {Group} group @param {string} [warning] @returns {Promise<string>} */
-async function discardGroup(group, warning = "") {
-  const {paths, selected, removable} = await select(group);
-  if (!removable) return discardGroup({...group, table: ""}, " They write to several tables.");
-  const question = `${count(removable, "dead letter")}${describe(group)} will be lost for good.${warning}`;
+/**
+ * `table` discards no letter that also writes to another table. A group of such letters is selected without
+ * its table, if that adds no letter.
+ * @param {Group} group
+ */
+async function selectRemovable(group) {
+  const exact = await select(group);
+  if (exact.removable) return exact;
+  const wider = await select({...group, table: ""});
+  if (wider.selected === exact.selected) return wider;
+  throw new Error("These letters also write to other tables. Discard the other groups with this error first.");
+}
+
+/** @param {Group} group */
+async function discardGroup(group) {
+  const {paths, selected, removable} = await selectRemovable(group);
+  const question = `${count(removable, "dead letter")}${describe(group)} will be lost for good.`;
   if (!(await confirmed(question, "Discard them"))) return "";
   const {removed} = await askAll("DELETE", paths);
   const rest = removable < selected ? " Letters that also write to another table stay." : "";
