@@ -59,14 +59,17 @@ def test_names_stay_text_in_the_command(page, shared, home):
 
 
 def test_command_fits_json_blobs_and_defaults(page, shared, home):
-    browser = page("""CREATE TABLE t(doc TEXT CHECK(json_valid(doc)), image BLOB, v REAL DEFAULT 0,
-                        state TEXT DEFAULT 'it''s new', n INT DEFAULT (2 + 3)) STRICT;
-                      CREATE VIEW shown AS SELECT * FROM t""", tab="data")
+    browser = page("""CREATE TABLE t(doc TEXT CHECK(json_valid(doc)), image BLOB, v REAL DEFAULT 0.5,
+                        state TEXT DEFAULT 'it''s new', n INT DEFAULT (2 + 3), gone_at INT DEFAULT NULL) STRICT;
+                      CREATE VIEW view_a AS SELECT * FROM t; CREATE VIEW view_b AS SELECT v FROM t;
+                      CREATE TRIGGER b INSTEAD OF INSERT ON View_B BEGIN INSERT INTO t(v) VALUES(new.v); END""",
+                   tab="data")
     browser.click("Send rows")
     enter(copied(browser, "Copy"), home)
-    eventually(lambda: shared.client.rows("SELECT * FROM t") == [["1", None, 21.5, "it's new", 5]])
-    DataPage(browser).show("shown")
-    assert "Send rows" not in browser.text("#data-tools")
+    eventually(lambda: shared.client.rows("SELECT * FROM t") == [["1", None, 0.5, "it's new", 5, None]])
+    for view, takes_rows in ("view_a", False), ("view_b", True):
+        DataPage(browser).show(view)
+        assert ("Send rows" in browser.text("#data-tools")) == takes_rows
 
 
 def test_command_has_no_credential(browser, start_guarded):
@@ -144,3 +147,14 @@ def test_filter_on_a_member_survives_a_filter_whose_rows_lack_it(page):
     grid.filter("used_percent", ">", "60")
     grid.filter("name", "=", "cpu")
     browser.wait_for("No row matches")
+
+
+def test_suggested_split_follows_the_filter(page):
+    browser = page(telegraf_table(), tab=f"{link('metrics')}&chart")
+    grid = DataPage(browser)
+    eventually(lambda: legend(browser))
+    grid.filter("host", "=", "web-1")
+    eventually(lambda: "200 rows" in browser.text("#data-count"))
+    grid.choose("Value", "used")
+    browser.run("history.back()")
+    eventually(lambda: legend(browser) == ["web-1\n5", "web-2\n5"])

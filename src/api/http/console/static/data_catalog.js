@@ -34,7 +34,7 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
  * @property {string} encoding
  * @property {Column[]} columns
  * @property {Term[]} key identifies a row; empty if nothing does
- * @property {boolean} takesRows it is no view without a trigger for INSERT
+ * @property {boolean} takesRows it is no view without triggers
  * @property {boolean} hasRowid that is its key
  * @property {boolean} reusesIds a new row may get the primary key of a deleted one
  * @property {Reference[]} references to its parents
@@ -45,7 +45,9 @@ import {isNamedLikeTime, parseDate, unitOfColumn} from "./data_time.js";
 const NOT_INTERNAL = "name NOT LIKE 'sqlite!_%' ESCAPE '!'";
 // A name is sent after a dot, or the API would take x'00' for a blob.
 const DESCRIPTIONS = [
-  `SELECT name, type, wr, strict, encoding, (SELECT sql FROM sqlite_schema s WHERE s.name = l.name)
+  `SELECT name, type, wr, strict, encoding, (SELECT sql FROM sqlite_schema s WHERE s.name = l.name),
+      type <> 'view' OR EXISTS
+        (SELECT 1 FROM sqlite_schema s WHERE s.type = 'trigger' AND s.tbl_name = l.name COLLATE NOCASE)
     FROM pragma_table_list(substr(?, 2)) l, pragma_encoding`,
   'SELECT name, type, "notnull", dflt_value, pk, hidden FROM pragma_table_xinfo(substr(?, 2))',
   `SELECT x.name, x."desc", x.coll FROM pragma_index_list(substr(?, 2)) i, pragma_index_xinfo(i.name) x
@@ -147,7 +149,7 @@ function referencesOf(rows) {
 
 /**
  * @param {string} name @param {Column[]} columns @param {AbortSignal} signal
- * @returns {Promise<Pick<Table, "whyNot" | "takesRows">>}
+ * @returns {Promise<Table["whyNot"]>}
  */
 async function readRefusals(name, columns, signal) {
   const column = quoted(columns.find((each) => !each.isGenerated)?.name);
@@ -160,12 +162,11 @@ async function readRefusals(name, columns, signal) {
     ],
     {signal},
   );
-  const whyNot = Object.fromEntries(
+  return Object.fromEntries(
     ["read", "insert", "update", "delete"].flatMap((right, i) =>
       isRefused(results[i]) ? [[right, `Your user may not ${right} rows here.`]] : [],
     ),
   );
-  return {whyNot, takesRows: !results[1].error || isRefused(results[1])};
 }
 
 /**
@@ -203,7 +204,7 @@ export async function readTable(wanted, signal) {
     return values;
   });
   if (!found) throw new Error(`There is no table or view “${wanted}”.`);
-  const [name, type, isWithoutRowid, isStrict, encoding, definition] = found;
+  const [name, type, isWithoutRowid, isStrict, encoding, definition, takesRows] = found;
   const columns = fields
     .filter((field) => field[5] !== 1) // 1 marks a hidden column of a virtual table
     .map(([name, declared, notNull, preset, key, hidden]) => ({
@@ -221,7 +222,7 @@ export async function readTable(wanted, signal) {
       : isWithoutRowid
         ? primary.map(([name, down, collation]) => ({name, down: down > 0, notNull: true, collation}))
         : rowidKey(columns, type === "table" && !primary.length);
-  const {whyNot, takesRows} = await readRefusals(name, columns, signal);
+  const whyNot = await readRefusals(name, columns, signal);
   if (!key.length || type === "virtual") {
     const reason = key.length
       ? "Read-only: an edit could put a virtual table out of step with the rows that it indexes."
@@ -238,7 +239,7 @@ export async function readTable(wanted, signal) {
     encoding,
     columns,
     key,
-    takesRows,
+    takesRows: takesRows > 0,
     hasRowid,
     reusesIds,
     references,

@@ -16,6 +16,7 @@ const SAMPLE_TABLE = `CREATE TABLE IF NOT EXISTS readings(
 )`;
 
 const QUOTED = /^'((?:[^']|'')*)'$/;
+const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?$/;
 
 /**
  * Whether a sender would leave the column out: the node computes its value, or JSON cannot express it.
@@ -23,7 +24,7 @@ const QUOTED = /^'((?:[^']|'')*)'$/;
  */
 const isLeftOut = ({isGenerated, preset, declared, notNull}) =>
   isGenerated ||
-  (preset !== null && !QUOTED.test(preset) && !/^(null|[-+.\d]+)$/i.test(preset)) ||
+  (preset !== null && !QUOTED.test(preset) && !JSON_NUMBER.test(preset)) ||
   (/BLOB/i.test(declared) && !notNull);
 
 /**
@@ -36,6 +37,7 @@ const shellWord = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 function sampleValue(column) {
   const text = QUOTED.exec(column.preset ?? "")?.[1];
   if (text !== undefined) return JSON.stringify(text.replaceAll("''", "'"));
+  if (column.preset !== null) return column.preset;
   if (column.unit) return inUnit(Date.now(), column.unit);
   if (isNamedLikeTime(column)) {
     const date = new Date().toISOString().slice(0, 19).replace("T", " ");

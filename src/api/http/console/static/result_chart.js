@@ -22,7 +22,12 @@ const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
 /** @typedef {{columns?: string[], values?: any[][]}} Result of a query, with `blob_array` */
 /** @typedef {"time" | "number" | "label" | "other"} Kind */
 /** @typedef {import("./plots.js").Line} Line */
-/** @typedef {{axis: string, split?: string, drawn: string[]}} Choice the user's, as names of columns */
+/**
+ * @typedef {object} Choice the user's, as names of columns
+ * @property {string} axis
+ * @property {string | null} [split] null: none. It is missing while the chart suggests one
+ * @property {string[]} drawn
+ */
 
 /**
  * @param {unknown} value a time as SQLite writes it, or Unix time in s, ms, µs or ns
@@ -145,13 +150,16 @@ export class ResultChart {
     this.#axis = axis;
     this.#drawn = new Set(drawn);
     const split = this.#columns.findIndex((name) => name === this.#choice?.split);
-    this.#split = this.#splits.includes(split) ? split : -1;
+    if (this.#choice.split === undefined) this.#split = this.#bestSplit(drawn[0]);
+    else this.#split = this.#splits.includes(split) ? split : -1;
     return true;
   }
 
   #drawChoice() {
     const drawn = [...this.#drawn].map((column) => this.#columns[column]);
-    this.#choice = {axis: this.#columns[this.#axis], split: this.#columns[this.#split], drawn};
+    const isSuggested = this.#split === this.#bestSplit([...this.#drawn][0]);
+    const split = isSuggested ? undefined : this.#columns[this.#split] ?? null;
+    this.#choice = {axis: this.#columns[this.#axis], split, drawn};
     this.#onChoice?.(this.#choice);
     this.#draw();
   }
@@ -203,8 +211,8 @@ export class ResultChart {
   }
 
   /**
-   * The first label that has several values, but few enough for a line each. Else one whose values repeat, as
-   * the names of many hosts do, or one with a single value.
+   * The first label that has several values, but few enough for a line each. Else, among sparse rows, one
+   * whose values repeat, as the names of many hosts do. Else one with a single value.
    * @param {number | undefined} value the column that is drawn
    */
   #bestSplit(value) {
@@ -213,7 +221,7 @@ export class ResultChart {
       .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}));
     /** @type {(least: number, most: number) => number | undefined} */
     const withValues = (least, most) => labels.find(({size}) => least <= size && size <= most)?.column;
-    return withValues(2, STYLES) ?? withValues(2, rows.length / 2) ?? withValues(0, 1) ?? -1;
+    return withValues(2, STYLES) ?? withValues(2, this.#isSparse ? rows.length / 2 : 0) ?? withValues(0, 1) ?? -1;
   }
 
   /**
