@@ -291,20 +291,24 @@ def main():
         if args.nodes == 1:
             peer = postgres.Postgres(free_port())
             at_end.callback(peer.stop)
-        for name in only:
+        rounds = collections.defaultdict(list)
+        others = {name: collections.defaultdict(list) for name in only}
+        # Each round has all workloads, so that the machine's drift does not favor one of them.
+        for name in only * args.rounds:
             script, connections, rows, limit = WORKLOADS[name]
-            rounds, others = [], collections.defaultdict(list)
-            for _ in range(args.rounds):
-                rounds.append(run(node, script, connections, rows, args.seconds, name in QUEUED))
-                if limit:
-                    others[limit].append(limits.rate(limit))
-                if peer and name in postgres.WORKLOADS:
-                    others["PostgreSQL"].append(peer.rate(name, connections, args.seconds))
-            rate = statistics.median(r["rate"] for r in rounds)
-            ratios = [f"{median_ratio(rounds, rates):.2f} of {other} ({statistics.median(rates):.0f}/s)"
-                      for other, rates in others.items()]
-            print(f"{name:28} {rate:10.0f}/s  p50 {rounds[-1]['50']:>8}  p99 {rounds[-1]['99']:>8}  "
+            rounds[name].append(run(node, script, connections, rows, args.seconds, name in QUEUED))
+            if limit:
+                others[name][limit].append(limits.rate(limit))
+            if peer and name in postgres.WORKLOADS:
+                others[name]["PostgreSQL"].append(peer.rate(name, connections, args.seconds))
+        for name in only:
+            script, connections, *_ = WORKLOADS[name]
+            middle = sorted(rounds[name], key=lambda each: each["rate"])[args.rounds // 2]
+            ratios = [f"{median_ratio(rounds[name], rates):.2f} of {other} ({statistics.median(rates):.0f}/s)"
+                      for other, rates in others[name].items()]
+            print(f"{name:28} {middle['rate']:10.0f}/s  p50 {middle['50']:>8}  p99 {middle['99']:>8}  "
                   f"{per_request(node, script, connections, 1)}  {', '.join(ratios)}", flush=True)
+            node.drain_queue()
         print(f"memory: {idle} MB idle, {node.memory_mb()} MB after the load")
 
 
