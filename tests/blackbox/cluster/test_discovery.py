@@ -294,7 +294,7 @@ def test_node_removed_before_first_data_joins_with_new_raft_id(make_nodes, store
     [second] = make_nodes(1, *store.flags)
     second.data = small_disk / "data"
     second.launch()
-    eventually(lambda: "bytes are free where it needs" in second.log())
+    eventually(lambda: "of free disk space, and there are" in second.log())
     second.kill()
     assert first.client.send("DELETE", "/remove", {"id": "n2"}).status == 200
     first.client.must("DELETE FROM t", "VACUUM")

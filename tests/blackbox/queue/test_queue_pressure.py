@@ -170,19 +170,20 @@ def test_full_queue_does_not_delay_other_requests(stuck):
         assert stuck.waiting_for_room() == 1
 
 
-def test_requests_waiting_for_full_queue_keep_their_order(stuck):
-    with stuck.send(LARGE), stuck.send("small"), stuck.send("tiny", "wait"):
-        # There would be room for the last two.
-        assert stuck.client.queue_report()["bytes"] < 249_000
+def test_only_much_smaller_requests_pass_those_that_wait_for_full_queue(stuck):
+    with stuck.send(LARGE), stuck.send(LARGE[1:]), stuck.send(LARGE[2:], "wait"):
+        assert stuck.accept("small")
         stuck.release()
-    assert lines(stuck.client) == [*stuck.lines, LARGE, "small", "tiny"]
+    assert lines(stuck.client) == [*stuck.lines, LARGE, LARGE[1:], LARGE[2:]]
 
 
 @pytest.mark.parametrize("flags", [(), ("wait",)], ids=["queue", "wait"])
 def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
     before = stuck.client.queue_report()["accepted"]
-    gone = [stuck.send(LARGE, *flags) for _ in range(5)]
-    with stuck.send("behind them") as behind:
+    room = 250_000 - stuck.client.queue_report()["bytes"]
+    gone = [stuck.send("z" * (room + 100), *flags) for _ in range(5)]
+    fitting = "y" * (room - 100)  # and too long to pass them
+    with stuck.send(fitting) as behind:
         for each in gone:
             each.close()
         # It does not wait for them any more, although nothing has left the queue.
@@ -190,7 +191,7 @@ def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
     assert stuck.waiting_for_room() == 0
     assert stuck.client.queue_report()["accepted"] == before + 1
     stuck.release()
-    assert lines(stuck.client) == [*stuck.lines, "behind them"]
+    assert lines(stuck.client) == [*stuck.lines, fitting]
 
 
 def test_disconnect_after_acceptance_keeps_write(stuck):

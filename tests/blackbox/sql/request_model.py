@@ -107,7 +107,7 @@ class Model:
         if keyword(sql) == "VACUUM" or (database is self.database and not statement.only_reads
                                         and keyword(sql) != "EXPLAIN"):
             raise Error(WOULD_WRITE)
-        rows = Rows(statement, self.qualify)
+        rows = Rows(statement, self.qualify, is_query=database is self.reader)
         return rows if len(statement) > 0 else None
 
     # What writes.

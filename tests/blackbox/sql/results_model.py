@@ -166,10 +166,18 @@ def type_of(value):
     return {int: "integer", float: "real"}.get(type(value), "text")
 
 
+def type_of_all(values):
+    """That of an expression in a query, which its later rows can change from none or an integer."""
+    first, kinds = type_of(values[0]), set(map(type_of, values)) - {""}
+    if first not in ("", "integer") or not kinds or ("text" in kinds and len(kinds) > 1):
+        return first
+    return "real" if "real" in kinds else kinds.pop()
+
+
 class Rows:
     """What a read returned, as SQLite has it."""
 
-    def __init__(self, statement, qualify=False):
+    def __init__(self, statement, qualify=False, is_query=False):
         more = statement.step()
         self.names = statement.names()
         if qualify:
@@ -181,8 +189,8 @@ class Rows:
             self.rows.append(statement.row())
             more = statement.step()
         if self.rows:
-            self.types = [kind or type_of(value)
-                          for kind, value in zip(self.types, self.rows[0])]
+            self.types = [kind or (type_of_all(values) if is_query else type_of(values[0]))
+                          for kind, values in zip(self.types, zip(*self.rows))]
 
     def json(self, associative, blob_array):
         infinite = None

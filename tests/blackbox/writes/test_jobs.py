@@ -235,7 +235,7 @@ def test_job_frees_a_full_disk_despite_indexes_on_random_keys(start_node, large_
     jobs(EXPIRE)
     node.signal(signal.SIGHUP)
     # Not by a query, which can hold up the checkpoint that makes space for the next run.
-    eventually(lambda: node.client.status("jobs.expire.rows") >= 5000, within=120)
+    eventually(lambda: (node.client.status("jobs.expire.rows") or 0) >= 5000, within=120)
     eventually(lambda: count(node) == 65000)
     assert not node.client.status("jobs.expire.error")
     eventually(lambda: "error" not in insert(1))
