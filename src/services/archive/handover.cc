@@ -17,9 +17,9 @@ using enum HandoverFolder::Kind;
 
 std::string has_taken_over(const std::string& cluster) {
   return fmt::format(
-      "the cluster {} has taken over the backups, so this node takes no more writes. Stop it. If "
-      "that cluster has crashed, start it again, or start a node with an empty data directory and "
-      "-auto-restore from the storage of these backups",
+      "the cluster {} has taken over the backups, so this node takes no more writes. Stop it "
+      "once that cluster is ready. If that cluster has crashed, start it again, or start a node "
+      "with an empty data directory and -auto-restore from the storage of these backups",
       cluster);
 }
 
