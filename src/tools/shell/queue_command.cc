@@ -256,7 +256,8 @@ std::string queue_text(JsonView queue) {
     summary += summary_lines(id, other);
   NamedValues members = sorted_members(queue);
   std::erase_if(members, [](const auto& each) {
-    return is_one_of(each.first, {"last_failures", "dead_letter_summary", "other_nodes"});
+    return is_one_of(each.first,
+                     {"last_failures", "dead_letter_summary", "other_nodes", "senders"});
   });
   return key_value_text(members) + (failures.empty() ? "" : "last_failures:\n" + failures) +
          (summary.empty() ? "" : "dead_letter_summary:\n" + summary);
