@@ -122,6 +122,17 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   std::string entries_;
 };
 
+TEST_F(ProposerTest, LongSqlIsForgottenOnlyAfterAMuchShorterRun) {
+  const auto run = [this](int rows) {
+    write("INSERT INTO t SELECT max(value) FROM generate_series(1, " + std::to_string(rows) + ")");
+    return finish();
+  };
+  EXPECT_EQ(run(200'000), "write open keep ");
+  EXPECT_EQ(run(60'000), "open keep ");
+  EXPECT_EQ(run(10'000), "open keep ");
+  EXPECT_EQ(run(60'000), "write ");
+}
+
 TEST_F(ProposerTest, SqlThatWasLongIsOpenedAtOnce) {
   write(kLongInsert);
   EXPECT_EQ(finish(), "write open keep ");

@@ -149,7 +149,8 @@ void LongWrites::ran(const std::shared_ptr<Attempt>& attempt, const execution::R
   std::optional<Held> held = decide(*attempt);
   if (!held) return;
   if (run.end == End::kNotRun) return keep(attempt, *std::move(held));
-  if (run.steps > attempt->plan.long_from_steps)
+  // A run near the limit counts too: with other values, the next one may be beyond it again.
+  if (run.steps > attempt->plan.long_from_steps / 2)
     note_long(command::first_request(held->write.batch));
   if (const Status fit = fit_of(run, attempt->disk); !fit.ok()) {
     // A queue would send it again and again, although its other requests may fit.
