@@ -37,7 +37,8 @@ class Client:
         self.headers = {"Authorization": "Basic " + password} if user else {}
 
     def post(self, path, body):
-        self.connection.request("POST", path, body if isinstance(body, str) else json.dumps(body), self.headers)
+        content = body if isinstance(body, str) else json.dumps(body)
+        self.connection.request("POST", path, content, self.headers)
         response = self.connection.getresponse()
         text = response.read()
         assert response.status == 200 and b'"error"' not in text, text
@@ -158,8 +159,8 @@ def visible(binary, args):
             with plain_writes(node, 0.1) as waits:
                 time.sleep(args.seconds)
             print(f"  {load.result()['rate']:,.0f} of {full:,.0f} rows/s: the newest row is "
-                  f"{statistics.median(ages):.2f} s old; plain writes: median {statistics.median(waits):.3f} s, "
-                  f"p99 {quantile(waits, 0.99):.2f} s", flush=True)
+                  f"{statistics.median(ages):.2f} s old; plain writes: "
+                  f"median {statistics.median(waits):.3f} s, p99 {quantile(waits, 0.99):.2f} s", flush=True)
 
 
 def slow(binary, args):
@@ -192,12 +193,13 @@ def disk(binary, args):
         for times in 15, 4, 4, 15:
             for node, each in zip(nodes, disks):
                 node.snapshot()
-                database, wal = (os.path.getsize(each / "node" / name) for name in ("db.sqlite", "db.sqlite-wal"))
+                database, wal = (os.path.getsize(each / "node" / name)
+                                 for name in ("db.sqlite", "db.sqlite-wal"))
                 leave_free(each, times * database - wal)
             rates[times].append(full_rate(nodes[0], args.seconds))
         short, ample = (statistics.mean(each) for each in rates.values())
-        print(f"  {short:,.0f} rows/s with 4 times the database free, {short / ample:.2f} of the rate with 15 "
-              "times", flush=True)
+        print(f"  {short:,.0f} rows/s with 4 times the database free, {short / ample:.2f} of the rate "
+              "with 15 times", flush=True)
 
 
 def main():

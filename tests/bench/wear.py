@@ -1,6 +1,7 @@
 """The bytes that reach the disk under a light, steady load of queued rows: what wears out flash storage.
 
-Usage: wear.py RQLITED [--table devices|by-time|log] [--rows 100] [--seconds 600] [--page-size N] [--flags=FLAGS]
+Usage: wear.py RQLITED [--table devices|by-time|log] [--rows 100] [--seconds 600] [--page-size N]
+               [--flags=FLAGS]
 The table has a million rows at first. The node gets an ext4 file system on a loop device, whose counter
 includes the journal. To mount it takes root. Other load on the machine does not change the result."""
 import argparse
@@ -17,8 +18,10 @@ from half_full import own_disk
 READING = "'sensor-' || (abs(random()) % 1000), {time}, 21.5"
 # name: (schema, the values of a row)
 TABLES = {
-    "devices": (["CREATE TABLE t(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time))"], READING),
-    "by-time": (["CREATE TABLE t(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(time, device))"], READING),
+    "devices": (["CREATE TABLE t(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time))"],
+                READING),
+    "by-time": (["CREATE TABLE t(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(time, device))"],
+                READING),
     "log": (["CREATE TABLE t(at INTEGER, level TEXT, message TEXT)", "CREATE INDEX t_at ON t(at)"],
             f"{{time}}, 'info', '{'x' * 80}'"),
 }
@@ -41,7 +44,8 @@ def load_empty_database(node, page_size):
 
 
 def prepare(node, schema, values):
-    fill = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000000) INSERT INTO t SELECT {} FROM n"
+    fill = ("WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 1000000) "
+            "INSERT INTO t SELECT {} FROM n")
     for sql in *schema, fill.format(values.format(time="i")):
         response = node.execute([sql])
         assert "error" not in str(response), response

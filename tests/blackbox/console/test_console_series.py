@@ -60,10 +60,11 @@ def test_names_stay_text_in_the_command(page, shared, home):
 
 def test_command_fits_json_blobs_and_defaults(page, shared, home):
     browser = page("""CREATE TABLE t(doc TEXT CHECK(json_valid(doc)), image BLOB, v REAL DEFAULT 0.5,
-                        state TEXT DEFAULT 'it''s new', n INT DEFAULT (2 + 3), gone_at INT DEFAULT NULL) STRICT;
+                        state TEXT DEFAULT 'it''s new', n INT DEFAULT (2 + 3),
+                        gone_at INT DEFAULT NULL) STRICT;
                       CREATE VIEW view_a AS SELECT * FROM t; CREATE VIEW view_b AS SELECT v FROM t;
-                      CREATE TRIGGER b INSTEAD OF INSERT ON View_B BEGIN INSERT INTO t(v) VALUES(new.v); END""",
-                   tab="data")
+                      CREATE TRIGGER b INSTEAD OF INSERT ON View_B
+                        BEGIN INSERT INTO t(v) VALUES(new.v); END""", tab="data")
     browser.click("Send rows")
     enter(copied(browser, "Copy"), home)
     eventually(lambda: shared.client.rows("SELECT * FROM t") == [["1", None, 0.5, "it's new", 5, None]])
@@ -134,9 +135,10 @@ def test_telegraf_field_is_charted_by_host(page):
 def test_live_chart_of_an_empty_table_finds_the_fields_and_splits_many_hosts(page, shared):
     browser = page(TELEGRAF.schema, tab=f"{link('metrics')}&chart&live")
     browser.wait_for("There are no rows yet")
-    rows = [("mem", 1767225600_000 + 1000 * second, json.dumps({"host": f"h{host}"}), json.dumps({"used": host}))
-            for second in range(3) for host in range(1, 13)]
-    shared.client.must(f"INSERT INTO metrics(name, timestamp, tags, fields) VALUES {', '.join(map(str, rows))}")
+    rows = [("mem", 1767225600_000 + 1000 * second, json.dumps({"host": f"h{host}"}),
+             json.dumps({"used": host})) for second in range(3) for host in range(1, 13)]
+    values = ", ".join(map(str, rows))
+    shared.client.must(f"INSERT INTO metrics(name, timestamp, tags, fields) VALUES {values}")
     eventually(lambda: legend(browser) == [f"h{host}\n{host}" for host in range(1, 7)])
     assert "6 of 12 lines" in browser.text("#data-grid")
 
