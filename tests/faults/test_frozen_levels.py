@@ -38,6 +38,9 @@ USERS = [user("*", "status", "ready", "backup"), user("root", "all"),
          user("reader", "limited") | {"tables": {"*": ["read"]}}]
 # A budget's steps follow the speed that the node has measured at its start.
 VARYING = re.compile(rb'"(sequence_number|transaction|query_duration_ms)":"?[\w.-]+|limit of \d+ steps')
+CHANGE = re.compile(r"\b(INSERT|UPDATE|DELETE) ")
+# A query reaches no log, and up to 0.7.0 only its first row decided these.
+QUERY_TYPES = re.compile(rb'"types":\[[^]]*\]')
 
 
 def bootstrap(node, absent, program):
@@ -100,6 +103,8 @@ def responses(client, path, body, credentials):
         transaction = f"/db/transaction/{replies[0].json['transaction']}"
         replies.append(client.send("POST", transaction + "/commit", headers=credentials))
         client.send("DELETE", transaction, headers=credentials)
+    if path.startswith("/db/query") or (path.startswith("/db/request") and not CHANGE.search(text)):
+        return [(reply.status, QUERY_TYPES.sub(b"", VARYING.sub(b"", reply.body))) for reply in replies]
     return [(reply.status, VARYING.sub(b"", reply.body)) for reply in replies]
 
 

@@ -33,12 +33,15 @@ class Storage(HttpService):
         storage = self
 
         class Handler(QuietHandler):
-            def do_GET(self):
-                fails = storage.fails
-                self.send_response(503 if fails else 200)
-                self.send_header("Content-Length", "0" if fails else str(len(storage.content)))
+            def do_HEAD(self):
+                size = 0 if storage.fails else len(storage.content)
+                self.send_response(200 if size else 503)
+                self.send_header("Content-Length", str(size))
                 self.end_headers()
-                for at in range(0, 0 if fails else len(storage.content), 1 << 20):
+                return size
+
+            def do_GET(self):
+                for at in range(0, self.do_HEAD(), 1 << 20):
                     if storage.fails:  # in the middle of a download
                         self.close_connection = True
                         return
