@@ -20,6 +20,7 @@ def test_level_rises_only_without_the_flag_and_never_falls(start_node):
     node = start_node(*HELD)
     node.client.must(TABLE, [INSERT, 1])
     assert (level(node), node.client.status("store.level_held")) == (7, 7)
+    assert [each["level"] for each in node.client.send("GET", "/nodes").json.values()] == [7]
     node.flags = ()
     node.restart()
     eventually(lambda: level(node) == 8)

@@ -66,7 +66,8 @@ class Roll : public std::enable_shared_from_this<Roll> {
       if (id == node.member().raft_id()) {
         cluster.counters().meta_local++;
         const LocalNode::Identity& self = node.options().identity;
-        Result<peer::NodeMeta> own = peer::NodeMeta{self.api_url, self.version, {}};
+        Result<peer::NodeMeta> own =
+            peer::NodeMeta{self.api_url, self.version, {}, cluster.options().release.level_max};
         const auto took = std::chrono::steady_clock::now() - began;
         if (took > timeout) own = late();
         answered(id, own, took);
