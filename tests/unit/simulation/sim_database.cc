@@ -347,7 +347,11 @@ void SimDatabase::work_on_applier() {
   if (phase != kRanAhead && machine_->phase() == kRanAhead) world_.figures.runs_ahead++;
   work_due_ = applier_->due();
   if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
-  if (snapshotter_->writes_resume_at() > world_.clock.now()) world_.figures.pauses++;
+  if (snapshotter_->writes_resume_at() > world_.clock.now()) {
+    world_.figures.pauses++;
+    const Nanos pause = snapshotter_->writes_resume_at() - world_.clock.now();
+    world_.waits.note_pause(static_cast<std::uint64_t>(pause / std::chrono::milliseconds(1)));
+  }
 }
 
 void SimDatabase::note(const raft::Committed& entry,

@@ -34,8 +34,9 @@ const char* SimWaits::name_of(Kind kind) {
 }
 
 std::uint64_t SimWaits::begin(Kind kind) {
-  if (!is_fault_free_) return 0;
-  waits_.emplace(++last_ticket_, Wait{kind, std::max(now_ms_, long_write_ends_ms_)});
+  if (!is_fault_free_ || (kind == Kind::kRead && now_ms_ < pause_ends_ms_)) return 0;
+  const std::uint64_t since_ms = std::max({now_ms_, long_write_ends_ms_, pause_ends_ms_});
+  waits_.emplace(++last_ticket_, Wait{kind, since_ms});
   return last_ticket_;
 }
 
@@ -52,6 +53,13 @@ void SimWaits::end(std::uint64_t ticket, const Status& outcome) {
 void SimWaits::note_long_write() {
   long_write_ends_ms_ = now_ms_ + kLongWriteMs;
   for (auto& [ticket, wait] : waits_) wait.since_ms += kLongWriteMs;
+}
+
+void SimWaits::note_pause(std::uint64_t ms) {
+  if (ms < kLongPauseMs) return;
+  pause_ends_ms_ = std::max(pause_ends_ms_, now_ms_ + ms);
+  std::erase_if(waits_, [](const auto& each) { return each.second.kind == Kind::kRead; });
+  for (auto& [ticket, wait] : waits_) wait.since_ms = std::max(wait.since_ms, pause_ends_ms_);
 }
 
 std::uint64_t SimWaits::length_ms(const Wait& wait) const {

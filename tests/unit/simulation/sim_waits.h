@@ -25,6 +25,7 @@ class SimWaits {
   static constexpr std::uint64_t kPlainWriteMsMax = 400;
   static constexpr std::uint64_t kQueuedWriteMsMax = 4000;
   static constexpr std::uint64_t kLongWriteMs = 120;  // three entries, one after the other
+  static constexpr std::uint64_t kLongPauseMs = 150;
 
   // Both must outlive it.
   SimWaits(const std::uint64_t& now_ms, raft::RaftChecker& checker)
@@ -39,6 +40,9 @@ class SimWaits {
   void end(std::uint64_t ticket, const Status& outcome);
   // The leader has proposed an open entry.
   void note_long_write();
+  // A snapshot pauses a member's writes for so long. The bounds include short pauses. A long one
+  // comes on top for writes. It excuses reads, which the server would forward to the leader.
+  void note_pause(std::uint64_t ms);
   // Fails the history if a wait has exceeded its bound.
   void check();
 
@@ -60,6 +64,7 @@ class SimWaits {
   bool is_fault_free_ = false;
   std::uint64_t last_ticket_ = 0;
   std::uint64_t long_write_ends_ms_ = 0;
+  std::uint64_t pause_ends_ms_ = 0;
   std::map<std::uint64_t, Wait> waits_;  // by ticket
   std::map<Kind, std::uint64_t> longest_ms_;
 };

@@ -38,6 +38,8 @@ std::string kind_of(std::string breach) {
 // Looks for a shorter history that fails in the same way, and tells it.
 std::string explain(std::uint64_t seed, SimCluster::Load load, const std::string& breach) {
   constexpr int kRunsMax = 100;
+  // The search may outlast the test's time limit.
+  fmt::print(stderr, "seed {}: {}. Looking for a shorter history\n", seed, breach);
   const LeftOut left_out = shorten(SimStorm::kSteps, kRunsMax, [&](const LeftOut& each) {
     return kind_of(SimCluster(seed, load, each).run()) == kind_of(breach);
   });
