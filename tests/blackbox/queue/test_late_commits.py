@@ -71,13 +71,13 @@ def test_queue_of_a_follower_survives_a_kill(trio, victim):
 @pytest.mark.slow
 @pytest.mark.needs_idle_machine
 def test_queued_writes_that_are_long_still_hold_back_their_senders(start_node):
-    node = start_node("-write-queue-capacity", "16")
+    node = start_node("-write-queue-capacity", "4")
     node.client.must("CREATE TABLE t(n)")
-    slow = "INSERT INTO t SELECT count(*) FROM generate_series(1, 500000) WHERE value % 2"
-    for _ in range(200):
+    slow = "INSERT INTO t SELECT count(*) FROM generate_series(1, 6000000) WHERE value % 2"
+    for _ in range(60):
         assert node.client.queue([slow]).status == 200
-    assert node.client.status("store.raft.last_log_index") > 200  # they have needed open entries
-    assert node.client.queue_report()["depth"] <= 16
+    assert node.client.status("store.raft.last_log_index") > 60  # they have needed open entries
+    assert node.client.queue_report()["depth"] <= 4
 
 
 @pytest.mark.slow
