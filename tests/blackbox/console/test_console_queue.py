@@ -1,6 +1,7 @@
 """The console's Queue page, beside senders with names."""
 
 import json
+from urllib.parse import quote
 
 import pytest
 
@@ -13,6 +14,7 @@ pytestmark = NEEDS_BROWSER
 MARKUP = "<img src=x onerror=hacked=1>&to=1'\""
 FAULTY = f"sensor {MARKUP}"
 ROOT = basic("root", "pw")
+KEPT = "=&'"  # in the parameters of a group
 
 
 @pytest.fixture
@@ -49,17 +51,29 @@ def groups(browser):
     return [text.split("\t")[:5] for text in browser.texts("#letter-summary tbody tr")]
 
 
+def counts(browser):
+    """Sorted, because a row keeps its place while only the counts change."""
+    return sorted(int(each[4]) for each in groups(browser))
+
+
+def click(browser, ending, button):
+    """In the row of the group whose parameters end like this."""
+    number = ["Show", "Resend…", "Discard…"].index(button) + 1
+    browser.run("document.querySelector(arguments[0]).click()",
+                f'[data-group$="{quote(ending, safe=KEPT)}"] button:nth-child({number})')
+
+
 def test_faulty_sender_is_named_and_only_its_letters_are_discarded(browser, fleet):
     for node in fleet:
         send(node, FAULTY, "t", {"v": "bad", "w": MARKUP})
         send(node, "good", "t", {"v": 1})
     send(fleet[1], FAULTY, "late", {"v": 2})
     send(fleet[1], "good", "t", {"v": "bad"})
-    eventually(lambda: len(groups(browser)) == 4)
-    assert groups(browser)[0] == [FAULTY, "", "all errors", "3", "3"]
+    eventually(lambda: counts(browser) == [1, 1, 2, 3])
+    assert [FAULTY, "", "all errors", "3", "3"] in groups(browser)
     assert FAULTY in browser.text("[aria-label=Failing]")
     assert browser.texts("[aria-label='Rows for t'] tr")[:2] == ["v\tw", f"bad\t{MARKUP}"]
-    browser.click("Discard…")
+    click(browser, FAULTY[-2:], "Discard…")
     browser.wait_for(f"3 dead letters of “{FAULTY}” will be lost", "dialog[open]")
     send(fleet[1], FAULTY, "late", {"v": 3})
     browser.click("Discard them")
@@ -72,10 +86,10 @@ def test_group_is_shown_and_resent_without_those_of_other_errors(browser, fleet)
         send(node, "good", "t", {"x": 1})
     send(fleet[0], FAULTY, "t", {"v": "bad"})
     fleet[0].client.send("POST", "/db/execute", ["ALTER TABLE t ADD COLUMN x"], ROOT)
-    eventually(lambda: [each[4] for each in groups(browser)] == ["2", "1"])
-    browser.click("Show")
+    eventually(lambda: counts(browser) == [1, 2])
+    click(browser, "named x", "Show")
     eventually(lambda: "CHECK" not in browser.text("#letters"))
-    browser.click("Resend…")
+    click(browser, "named x", "Resend…")
     browser.click("Resend them")
     browser.wait_for("2 requests stored, 0 failed again")
     assert letters(fleet) == [FAULTY]
@@ -97,8 +111,8 @@ def test_charts_add_up_the_nodes(browser, fleet):
 def test_confirmation_counts_a_table_in_any_case(browser, fleet):
     for table in "ttT":
         fleet[0].client.send("POST", "/db/execute?queue", [f"INSERT INTO {table}(v) VALUES('bad')"], ROOT)
-    eventually(lambda: [each[4] for each in groups(browser)] == ["3", "2", "1"])
-    browser.run("document.querySelector('#letter-summary tbody tr:last-child button:last-child').click()")
+    eventually(lambda: counts(browser) == [1, 2, 3])
+    click(browser, "table=T&error=CHECK constraint failed: v <> 'bad'", "Discard…")
     browser.wait_for("3 dead letters of “root” for “T”", "dialog[open]")
     browser.click("Cancel")
 
@@ -107,7 +121,7 @@ def test_letters_that_write_to_two_tables_count_once_and_can_be_discarded(browse
     send(fleet[1], "good", "t", {"v": "bad"})
     fleet[0].client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM t", "DELETE FROM late"], ROOT)
     eventually(lambda: len(groups(browser)) == 4)
-    browser.run("document.querySelector('[data-group*=\"table=late\"] button:last-child').click()")
+    click(browser, "table=late&error=no such table: late", "Discard…")
     browser.wait_for("1 dead letter of “root” for “late” with the error “no such table: late” will be lost",
                      "dialog[open]")
     browser.click("Discard them")
@@ -119,6 +133,6 @@ def test_letter_that_writes_to_two_tables_takes_no_other_group_with_it(browser, 
     send(fleet[0], "root", "late", {"v": 1})
     fleet[0].client.send("POST", "/db/execute?queue&transaction", ["DELETE FROM t", "DELETE FROM late"], ROOT)
     eventually(lambda: len(groups(browser)) == 3)
-    browser.run("document.querySelector('[data-group*=\"table=t\"] button:last-child').click()")
+    click(browser, "table=t&error=no such table: late", "Discard…")
     browser.wait_for("These letters also write to other tables")
     assert letters(fleet) == ["root", "root"]
