@@ -163,8 +163,9 @@ void SimCluster::work_without_faults() {
   advance(kFaultFreeMs);
   clients_.set_active(false);
   while (ok() && world_.waits.any_write_waits()) advance(100);
-  // Live queries and jobs must catch up, and so must the slow receiver of changes.
-  advance(world_.captures_changes ? 10'000 : 2000);
+  // Live queries and jobs must catch up, and so must the slow receiver of changes. The last job
+  // changes rows up to two seconds after the first has ended, and members must have applied that.
+  advance(world_.captures_changes ? 10'000 : has_jobs_ ? 5000 : 2000);
 }
 
 void SimCluster::advance(std::uint64_t ms) {
