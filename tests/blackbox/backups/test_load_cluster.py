@@ -247,8 +247,9 @@ def test_load_with_too_little_disk_space_on_one_member(make_member, small_disk, 
     ballast = Ballast(small_disk)
     ballast.fill(room)
     reply = first.client.send("POST", "/db/load", content)
-    # The majority of the others is enough, if the leader itself has room.
-    assert reply.status == (500 if small is first else 200), reply.text
+    # The majority of the others is enough, if the leader itself has room. A full leader fails,
+    # unless it has already handed over, or is doing so.
+    assert reply.status in ((500, 503, 200) if small is first else (200,)), reply.text
 
     def insert(value):
         reply = nodes.leader().client.execute([["INSERT INTO t(v) VALUES(?)", value]])
@@ -259,4 +260,4 @@ def test_load_with_too_little_disk_space_on_one_member(make_member, small_disk, 
     ballast.drop()
     assert eventually(lambda: insert("after"))
     assert eventually(lambda: len({dump(node) for node in nodes}) == 1)
-    assert small.rows() == (1 if small is first else rows) + 2
+    assert small.rows() == (rows if reply.status == 200 else 1) + 2
