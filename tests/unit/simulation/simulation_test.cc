@@ -142,7 +142,7 @@ void run_histories(SimCluster::Load load, std::uint64_t count,
   for (const std::uint64_t seed : all)
     ASSERT_NO_FATAL_FAILURE(run_history(seed, load, left_out, sum));
   if (!all.empty() && std::getenv("RQLITE_SEEDS") == nullptr) {
-    constexpr std::uint64_t kHistoriesMax = 20;
+    constexpr std::uint64_t kHistoriesMax = 100;
     std::uint64_t seed = all.back();
     for (const std::string& name : required) {
       while (sum[name] == 0 && sum["histories"] < kHistoriesMax)
