@@ -42,6 +42,7 @@ std::string written_table(std::string_view statement) {
 }
 
 std::string_view group_text(std::string_view text) {
+  if (text.size() <= kGroupTextBytesMax) return text;
   std::string_view rest = text;
   std::size_t end = 0;
   while (!rest.empty()) {
