@@ -11,7 +11,7 @@ import statistics
 import time
 
 from bench import Cluster
-from pacing import Client
+from pacing import Client, quantile
 
 DEVICES = 1000
 ROWS = 1_000_000
@@ -58,7 +58,7 @@ def main():
         assert node.count() == ROWS + (len(kinds) - 1) * args.seconds * RATE_OF_CLIENT, "rows are missing"
         for kind, seconds in latencies.items():
             ms = [1000 * each for each in seconds[:]]
-            p50, p99 = statistics.median(ms), statistics.quantiles(ms, n=100)[98]
+            p50, p99 = statistics.median(ms), quantile(ms, 0.99)
             print(f"{kind:14} p50 {p50:6.2f} ms  p99 {p99:6.2f} ms  longest {max(ms):6.1f} ms")
 
 
