@@ -33,7 +33,7 @@ class Schedule {
     std::uint64_t entries = 0;
     std::uint64_t wal_bytes = 0;
     std::uint64_t surplus_bytes = 0;  // of the main file, beyond the database's end
-    bool is_requested = false;        // somebody waits for a snapshot
+    bool is_requested = false;        // a client, reader or the applier waits for a snapshot
   };
 
   // `options` must outlive *this.

@@ -247,7 +247,7 @@ def test_load_with_too_little_disk_space_on_one_member(make_member, small_disk, 
     ballast = Ballast(small_disk)
     ballast.fill(room)
     reply = first.client.send("POST", "/db/load", content)
-    # The majority of the others is enough, if the leader itself has room. A full leader fails,
+    # The majority of the others is enough, if the leader itself has free space. A full leader fails,
     # unless it has already handed over, or is doing so.
     assert reply.status in ((500, 503, 200) if small is first else (200,)), reply.text
 

@@ -180,9 +180,9 @@ def test_only_much_smaller_requests_pass_those_that_wait_for_full_queue(stuck):
 @pytest.mark.parametrize("flags", [(), ("wait",)], ids=["queue", "wait"])
 def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
     before = stuck.client.queue_report()["accepted"]
-    room = 250_000 - stuck.client.queue_report()["bytes"]
-    gone = [stuck.send("z" * (room + 100), *flags) for _ in range(5)]
-    fitting = "y" * (room - 100)  # and too long to pass them
+    free_bytes = 250_000 - stuck.client.queue_report()["bytes"]
+    gone = [stuck.send("z" * (free_bytes + 100), *flags) for _ in range(5)]
+    fitting = "y" * (free_bytes - 100)  # and too long to pass them
     with stuck.send(fitting) as behind:
         for each in gone:
             each.close()
