@@ -7,6 +7,7 @@
 #include "api/mcp/route_response.h"
 #include "common/base/json_text.h"
 #include "common/base/text.h"
+#include "common/base/text_encoding.h"
 
 namespace rqlite::mcp {
 
@@ -75,8 +76,7 @@ class Shortener {
 
 std::string shortened(std::string_view text, std::size_t bytes) {
   if (text.size() <= bytes) return std::string(text);
-  while (bytes > 0 && (text[bytes] & 0xc0) == 0x80) bytes--;
-  return std::string(text.substr(0, bytes)).append(kShortenedMark);
+  return std::string(whole_characters(text, bytes)).append(kShortenedMark);
 }
 
 ShortJson fit_json(JsonView response, std::size_t bytes_max) {

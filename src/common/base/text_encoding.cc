@@ -162,6 +162,18 @@ std::optional<char32_t> take_character(std::string_view& text) {
   return code;
 }
 
+std::string_view whole_characters(std::string_view text, std::size_t bytes_max) {
+  if (text.size() <= bytes_max) return text;
+  std::string_view rest = text;
+  std::size_t end = 0;
+  while (!rest.empty()) {
+    take_character(rest);
+    if (text.size() - rest.size() > bytes_max) break;
+    end = text.size() - rest.size();
+  }
+  return text.substr(0, end);
+}
+
 void append_utf8(Bytes& to, char32_t code) {
   if (code < 0x80) {
     to += static_cast<char>(code);

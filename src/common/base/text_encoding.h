@@ -43,6 +43,10 @@ std::size_t utf8_sequence_length(BytesView text);
 // removing one byte, if that is not UTF-8.
 std::optional<char32_t> take_character(std::string_view& text);
 
+// The longest start of `text` that has at most `bytes_max` bytes and splits no character. A byte
+// that is not UTF-8 counts as a character.
+std::string_view whole_characters(std::string_view text, std::size_t bytes_max);
+
 // `code` must be at most 0x10ffff.
 void append_utf8(Bytes& to, char32_t code);
 

@@ -5,6 +5,7 @@
 
 #include "common/base/json_text.h"
 #include "common/base/text.h"
+#include "common/base/text_encoding.h"
 #include "common/sql/scanner.h"
 
 namespace rqlite::shell {
@@ -68,10 +69,8 @@ void InsertBatch::add_value(std::optional<std::string_view> value) {
 
 void InsertBatch::mark_value(std::string_view text) {
   constexpr std::size_t kBytesMax = 40;
-  std::size_t size = std::min(text.size(), kBytesMax);
-  // Not within a character of UTF-8.
-  while (size < text.size() && (static_cast<unsigned char>(text[size]) & 0xc0) == 0x80) size--;
-  marks_.push_back({lines_.size() - 1, values_ - 1, std::string(text.substr(0, size))});
+  marks_.push_back(
+      {lines_.size() - 1, values_ - 1, std::string(whole_characters(text, kBytesMax))});
 }
 
 void InsertBatch::clear() {

@@ -99,6 +99,14 @@ TEST(ReadTextFileTest, DecodesAndNamesTheFile) {
   EXPECT_FALSE(read_text_file(files, "/d/c").ok());
 }
 
+TEST(WholeCharactersTest, CutsBetweenCharacters) {
+  EXPECT_EQ(whole_characters("a€b", 5), "a€b");
+  EXPECT_EQ(whole_characters("a€b", 4), "a€");
+  EXPECT_EQ(whole_characters("a€b", 3), "a");
+  EXPECT_EQ(whole_characters("€", 2), "");
+  EXPECT_EQ(whole_characters("\x80\x80\x80", 2), "\x80\x80");
+}
+
 TEST(Utf8SequenceTest, FollowsLimitsOfValidUtf8) {
   EXPECT_EQ(utf8_sequence_length("\xc2\x80"), 2u);
   EXPECT_EQ(utf8_sequence_length("\xc1\x80"), 0u);

@@ -42,15 +42,7 @@ std::string written_table(std::string_view statement) {
 }
 
 std::string_view group_text(std::string_view text) {
-  if (text.size() <= kGroupTextBytesMax) return text;
-  std::string_view rest = text;
-  std::size_t end = 0;
-  while (!rest.empty()) {
-    take_character(rest);
-    if (text.size() - rest.size() > kGroupTextBytesMax) break;
-    end = text.size() - rest.size();
-  }
-  return text.substr(0, end);
+  return whole_characters(text, kGroupTextBytesMax);
 }
 
 bool LetterFilter::selects_part_of(const DeadLetter& letter) const {
