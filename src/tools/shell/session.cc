@@ -204,6 +204,8 @@ void Session::on_error(const Status& error, const Place& place) {
   locate(place, error.text());
   if (error.code() == Code::kUnknown) {
     console_.explain("The node may have received the request, and may still execute it.");
+  } else if (error.text() == refusal(401, "").text()) {
+    console_.explain("Give a user who may do this, with -u or RQLITE_USER.");
   }
   fail(place);
 }

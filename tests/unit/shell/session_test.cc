@@ -344,6 +344,14 @@ TEST_F(SessionTest, QuitCommandsEndSession) {
   EXPECT_TRUE(session_.run("")) << "an empty line does nothing";
 }
 
+TEST_F(SessionTest, OnATerminalStatus401SaysHowToGiveAUser) {
+  Console console(out_, errors_, true);
+  Session session(node_, console);
+  sender_.respond(401, "");
+  session.run(".schema");
+  EXPECT_TRUE(out_.take().ends_with("\nGive a user who may do this, with -u or RQLITE_USER.\n"));
+}
+
 TEST_F(SessionTest, OnATerminalDataCannotControlIt) {
   Console console(out_, errors_, true);
   Session session(node_, console);
