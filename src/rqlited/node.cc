@@ -340,7 +340,7 @@ Status Node::put_away_if_removed() {
   const bool restores = replica::has_handed_over(posix_file_system(), paths_.put_away());
   waits_after_removal_ = *has_old && !restores;
   if (!*removed) return {};
-  log("store", "the data from before this node {} is now in {}",
+  log("store", "the data from before this node {} is in {} for now",
       restores ? "handed over" : "was removed from its cluster", paths_.put_away());
   return {};
 }
