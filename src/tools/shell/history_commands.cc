@@ -126,6 +126,11 @@ Result<JsonDocument> history_object(Result<curl::Response> response, std::string
   return Status(Code::kFailed, "unexpected server response");
 }
 
+// Beside --copy, only the tables of --table are undone.
+bool only_copies(const HistoryArguments& arguments) {
+  return arguments.has("--copy") && !arguments.has("--table");
+}
+
 // Writes the preview. Returns a sentence that says what the user can do next.
 std::string show_preview(Session& session, JsonView preview, HistoryArguments arguments) {
   const std::uint64_t conflicts = count_of(preview["conflict_count"]);
@@ -147,6 +152,7 @@ std::string show_preview(Session& session, JsonView preview, HistoryArguments ar
   arguments.options.erase("--skip");
   arguments.options["--confirm"] = "";
   if (conflicts > 0) arguments.options["--skip"] = std::to_string(conflicts);
+  if (only_copies(arguments)) return "To make the copy: " + arguments.line(".undo");
   return (conflicts > 0 ? "To undo the rest: " : "To undo it: ") + arguments.line(".undo");
 }
 
@@ -197,6 +203,11 @@ Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& ar
   session.settings().previewed_last.clear();
   const std::string write = text_of((*done)["write"]);
   if (const auto index = to_number(write)) session.script().client().own_writes().insert(*index);
+  if (only_copies(arguments) && !write.empty()) {
+    session.console().write_line(
+        fmt::format("Copied by write {}. Rows: {}.", write, count_of((*done)["restored"])));
+    return {};
+  }
   session.console().write_line(
       fmt::format("{}. Rows changed: {}. Conflicts skipped: {}.",
                   write.empty() ? "There was nothing to undo" : "Undone by write " + write,
