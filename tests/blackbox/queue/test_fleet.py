@@ -19,7 +19,7 @@ from fleet_events import EVENTS, FEW_LETTERS
 from guards import basic
 from node import RQLITED, eventually, free_ports
 
-MIGRATIONS = [migration("New firmware sends a new column"), migration("Or store its letters")]
+ACCEPT_TEMP, ADD_HUMIDITY = migration("Or store its letters"), migration("New firmware sends a new column")
 
 
 def test_stored_rows_equal_the_measured_ones_after_each_event(home):
@@ -78,11 +78,11 @@ def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_n
 # The trigger, as the example has it and after each migration of the guide.
 
 class Table:
-    def __init__(self, migrations):
+    def __init__(self, change):
         self.user = "sensor-1"
         self.database = sqlite3.connect(":memory:")
         self.database.create_function("current_user", 0, lambda: self.user)
-        self.database.executescript("".join([SCHEMA, *MIGRATIONS[:migrations]]))
+        self.database.executescript(SCHEMA + change)
         self.columns = [name for name, in self.database.execute(
             "SELECT name FROM pragma_table_info('my_readings')")]
 
@@ -101,7 +101,7 @@ class Table:
         return len(steps)
 
 
-@pytest.fixture(params=range(len(MIGRATIONS) + 1))
+@pytest.fixture(params=["", ACCEPT_TEMP, ADD_HUMIDITY], ids=["example", "temp", "humidity"])
 def table(request):
     made = Table(request.param)
     yield made
@@ -118,7 +118,7 @@ def test_trigger_drops_only_exact_repeats(table):
 
 
 def test_misspelt_reading_is_a_repeat_of_itself_and_of_the_corrected_one():
-    table = Table(len(MIGRATIONS))
+    table = Table(ACCEPT_TEMP)
     for each in {"temp": 1}, {"temp": 1}, {"celsius": 1}, {"temp": 2}:
         table.insert(each)
     assert table.database.execute("SELECT celsius FROM readings ORDER BY 1").fetchall() == [(1,), (2,)]

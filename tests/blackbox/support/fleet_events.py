@@ -148,5 +148,5 @@ def leader_is_killed(fleet):
 
 
 # The first changes of the schema come first, because the guide's later ones build on them.
-EVENTS = [responses_get_lost, clock_restarts, firmware_adds_a_column, device_sends_a_wrong_column,
+EVENTS = [responses_get_lost, clock_restarts, device_sends_a_wrong_column, firmware_adds_a_column,
           device_is_retired, token_leaks, key_is_rotated, leader_is_killed]
