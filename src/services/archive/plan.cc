@@ -94,13 +94,15 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
   return plan;
 }
 
-// When a new cluster has last given up on each cluster that has not served since.
+// When a new cluster has first given up on each cluster that has not served since. A stalled start
+// may add its note long after another cluster has taken over.
 Result<std::map<std::string, std::int64_t>> missed_handovers(const Bucket& bucket) {
   const auto entries = HandoverFolder(bucket, system_clock()).list();
   if (!entries.ok()) return entries.error();
   std::map<std::string, std::int64_t> times;
   for (const HandoverFolder::Entry& each : *entries) {
-    if (each.kind == HandoverFolder::Kind::kMissed) times[each.cluster] = each.missed_at;
+    // The notes are sorted by time.
+    if (each.kind == HandoverFolder::Kind::kMissed) times.try_emplace(each.cluster, each.missed_at);
   }
   return times;
 }

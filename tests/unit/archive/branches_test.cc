@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "archive/archive_fixture.h"
+#include "services/archive/handover_folder.h"
 #include "services/archive/pruning.h"
 
 namespace rqlite::archive {
@@ -71,6 +72,19 @@ TEST_F(BranchesTest, RestoreOfTheNewerClusterNamesWritesThatItLacks) {
   forked_at();
   archive("b");
   restore_as("d", "2");
+  EXPECT_EQ(restored(), "2");
+  EXPECT_THAT(warnings(), ElementsAre(HasSubstr("-cluster c")));
+}
+
+TEST_F(BranchesTest, WritesAfterTheFirstMissedHandoverDoNotDisplaceTheSuccessor) {
+  HandoverFolder folder(bucket_, clock_);
+  const HandoverFolder::Entry marker{HandoverFolder::Kind::kMarker, "c_1_5", "c", "1"};
+  ASSERT_TRUE(folder.put_missed(marker).ok());
+  restore_as("d", "2");
+  clock_.advance(1s);
+  archive("b");
+  EXPECT_EQ(restored(), "2");
+  ASSERT_TRUE(folder.put_missed(marker).ok());  // by a start that has stalled
   EXPECT_EQ(restored(), "2");
   EXPECT_THAT(warnings(), ElementsAre(HasSubstr("-cluster c")));
 }
