@@ -272,7 +272,8 @@ Result<Handover::Standing> Handover::standing() {
   if (!*stored) return Standing::kCurrent;
   // A cluster's first change causes a backup, before any other object of that cluster.
   const backup::Version& last = (*stored)->version;
-  if (last.cluster == names_.cluster || names_.replaces(last.cluster)) return Standing::kCurrent;
+  if (names_.replaces(last.cluster)) return Standing::kCurrent;
+  if (last.cluster == names_.cluster) return standing_at_end_of(names_.cluster);
   const std::optional<backup::Origin> origin = node_.origin();
   const std::optional<backup::Version> end = origin ? origin->end : std::nullopt;
   if (origin && !end && last.cluster == origin->last_backup.cluster) return Standing::kUnrelated;
@@ -283,7 +284,8 @@ Result<Handover::Standing> Handover::standing() {
     const auto changed_at =
         segments.ok() ? bucket_.last_change_in(*segments, INT64_MAX) : segments.error();
     if (!changed_at.ok()) return changed_at.error();
-    return *changed_at == 0 ? Standing::kCurrent : Standing::kBehind;
+    if (*changed_at != 0) return Standing::kBehind;
+    return standing_at_end_of(end->cluster);
   }
   const Result<std::vector<Link>> links = read_links(bucket_);
   if (!links.ok()) return links.error();
@@ -291,6 +293,28 @@ Result<Handover::Standing> Handover::standing() {
   const bool is_related = relatives.contains(names_.cluster) ||
                           (origin && relatives.contains(origin->last_backup.cluster));
   return is_related ? Standing::kBehind : Standing::kUnrelated;
+}
+
+Result<Handover::Standing> Handover::standing_at_end_of(const std::string& cluster) {
+  const Result<std::vector<Link>> links = read_links(bucket_);
+  if (!links.ok()) return links.error();
+  std::set<std::string> successors;
+  for (const Link& each : *links) {
+    if (each.predecessor == cluster && each.last != UINT64_MAX && each.cluster != names_.cluster &&
+        !names_.replaces(each.cluster))
+      successors.insert(each.cluster);
+  }
+  if (successors.empty()) return Standing::kCurrent;
+  const Result<std::vector<Branch>> branches = find_branches(bucket_, kLinksChecked);
+  if (!branches.ok()) return branches.error();
+  bool has_later_writes = false;
+  for (const Branch& each : *branches) {
+    if (!each.is_open()) continue;
+    // It has written after its successors began, so they are forks.
+    if (each.base.cluster == cluster) return Standing::kCurrent;
+    has_later_writes |= successors.contains(each.base.cluster);
+  }
+  return has_later_writes ? Standing::kBehind : Standing::kCurrent;
 }
 
 Result<bool> Handover::has_forked() {

@@ -113,6 +113,9 @@ class Handover {
   Result<bool> has_still_heartbeats(const Entries& entries, const std::string& owner);
   Status decide_resume();
   Result<Standing> standing();
+  // For a node that has all writes of `cluster`, whose backup is the last one. A successor may have
+  // writes nevertheless: a backup gets its name before its upload, which can stall.
+  Result<Standing> standing_at_end_of(const std::string& cluster);
   // Whether this cluster has writes that no other continues, and so has one that wrote after this
   // cluster's first change or missed handover. An earlier fork does not count.
   Result<bool> has_forked();

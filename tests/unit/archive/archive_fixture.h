@@ -137,6 +137,20 @@ class ArchiveFixture : public ::testing::Test {
     return status.ok() ? text : status.text();
   }
   std::vector<std::string> warnings() { return plan_restore(bucket_, config_, {}, "")->warnings; }
+  // Another cluster, which was restored from all that "c" has archived, stores its first backup.
+  // "c" goes on.
+  Object restore_as(const std::string& cluster, const std::string& content) {
+    backup::FakeDatabase database;
+    database.now.cluster = cluster;
+    FakeHistory history(clock_);
+    Archiver other({}, {database, history, bucket_, clock_});
+    clock_.advance(1s);
+    const std::string name = backup::with_stamp(bucket_.name(), clock_.wall_now());
+    Object base = *other.add_base({1, history.now()}, name, "", backup::Version{forked_at(), "c"});
+    storage_.add(name, {1, cluster}, content);
+    return base;
+  }
+  std::uint64_t forked_at() { return fork_ = fork_ != 0 ? fork_ : leader_->last(); }
 
   FakeClock clock_;
   FakeHistory history_{clock_};
@@ -147,6 +161,9 @@ class ArchiveFixture : public ::testing::Test {
       .place = backup::S3Config{.path = "p/db"}, .time = {}, .timestamp = true};
   backup::GetIdentities identities_ = backup::no_identity;
   std::optional<Archiver> leader_;
+
+ private:
+  std::uint64_t fork_ = 0;
 };
 
 }  // namespace rqlite::archive

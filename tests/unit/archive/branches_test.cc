@@ -20,20 +20,6 @@ class BranchesTest : public ArchiveFixture {
     archive("a");
   }
 
-  // Another cluster, which was restored from all that "c" has archived, stores its first backup.
-  // "c" goes on.
-  Object restore_as(const std::string& cluster, const std::string& content) {
-    backup::FakeDatabase database;
-    database.now.cluster = cluster;
-    FakeHistory history(clock_);
-    Archiver other({}, {database, history, bucket_, clock_});
-    clock_.advance(1s);
-    const std::string name = backup::with_stamp(bucket_.name(), clock_.wall_now());
-    Object base = *other.add_base({1, history.now()}, name, "", backup::Version{forked_at(), "c"});
-    storage_.add(name, {1, cluster}, content);
-    return base;
-  }
-  std::uint64_t forked_at() { return fork_ = fork_ != 0 ? fork_ : leader_->last(); }
   std::vector<std::string> branches() {
     std::vector<std::string> clusters;
     const Result<std::vector<Branch>> found = find_branches(bucket_);
@@ -42,9 +28,6 @@ class BranchesTest : public ArchiveFixture {
     }
     return clusters;
   }
-
- private:
-  std::uint64_t fork_ = 0;
 };
 
 TEST_F(BranchesTest, ClusterThatIsContinuedInFullIsNoBranch) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "archive/archive_fixture.h"
 #include "backup/fake_storage.h"
 #include "fakes/fake_clock.h"
 #include "services/archive/branches.h"
@@ -321,6 +322,49 @@ TEST_F(HandedOverTest, OwnerNamesTheMarkerThatHoldsItUp) {
   Container restarted = container("a");
   EXPECT_FALSE(restarted.serves());
   EXPECT_THAT(restarted.refusal, HasSubstr("delete p/history/"));
+}
+
+// "d" continues "c", but "c" stores the last backup.
+class LateBackupTest : public ArchiveFixture {
+ protected:
+  LateBackupTest() {
+    back_up("1");
+    archive("a");
+    successors_backup_ = bucket_.backup_of(restore_as("d", "2"));
+    clock_.advance(1s);
+    back_up("1a");
+  }
+  // Whether a node of `cluster` takes writes after a start. Another than "c" has restored "1a".
+  bool serves(const std::string& cluster) {
+    const NodeNames names{cluster, "1", "shop"};
+    EXPECT_TRUE(HandoverFolder(bucket_, clock_).write_owner(names).ok());
+    Container node(bucket_, clock_, names);
+    const backup::Version end{leader_->last(), "c"};
+    if (cluster != "c") node.restored = backup::Origin{{1, "c"}, end};
+    const bool does = node.serves();
+    EXPECT_TRUE(node.handover.leave().ok());
+    return does;
+  }
+
+  std::string successors_backup_;
+};
+
+TEST_F(LateBackupTest, HidesNoWritesOfTheSuccessor) {
+  EXPECT_FALSE(serves("c"));
+  EXPECT_FALSE(serves("idle"));
+  EXPECT_TRUE(serves("d"));
+}
+
+TEST_F(LateBackupTest, SuccessorWithoutABackupHoldsNobodyUp) {
+  storage_.objects.erase(successors_backup_);
+  EXPECT_TRUE(serves("c"));
+  EXPECT_TRUE(serves("idle"));
+}
+
+TEST_F(LateBackupTest, EarlierForkHoldsNobodyUp) {
+  archive("b");
+  EXPECT_TRUE(serves("c"));
+  EXPECT_TRUE(serves("idle"));
 }
 
 }  // namespace
