@@ -123,4 +123,5 @@ class Stuck:
     def release(self):
         """Likewise, and waits until all that was taken is applied."""
         self.make_room()
+        eventually(lambda: self.waiting_for_room() == 0)  # a small request could pass them
         eventually(lambda: self.client.queue("[]", "wait").status == 200)
