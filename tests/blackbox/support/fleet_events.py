@@ -147,6 +147,6 @@ def leader_is_killed(fleet):
         leader.start()
 
 
-# The first changes of the schema come first, because the guide's later ones build on them.
+# The wrong column comes before the new one, because its recipe fits only the example's table.
 EVENTS = [responses_get_lost, clock_restarts, device_sends_a_wrong_column, firmware_adds_a_column,
           device_is_retired, token_leaks, key_is_rotated, leader_is_killed]
