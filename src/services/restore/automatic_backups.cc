@@ -25,7 +25,7 @@ raft::Index last_acknowledged_by_others(replica::Store& store) {
   const std::uint64_t own_start = store.view().term_start().value();
   const bool led_last = own_start > 0 && status.vote == store.member().raft_id() &&
                         (store.member().is_leader() || !store.member().has_leader());
-  return led_last ? raft::Index(own_start - 1) : status.last;
+  return led_last ? raft::Index(own_start - 1) : store.consensus().last_command();
 }
 
 // The private key is read only if it is needed, so that it can be deleted after a restore.
@@ -119,7 +119,7 @@ FinalUpload* AutomaticBackups::begin_stop() {
 
 bool AutomaticBackups::has_acknowledged_writes() {
   return store_->database().applied_index() >=
-         std::min(last_acknowledged_, store_->consensus().status().last);
+         std::min(last_acknowledged_, store_->consensus().last_command());
 }
 
 Status AutomaticBackups::archive_writes(TimePoint deadline) {

@@ -36,7 +36,7 @@ Driver::Driver(const Options& options, Core& core, Log& log, Transport& transpor
   const Core::Status status = core_.status();
   state_ = written_ = {status.term, status.vote, status.commit};
   committed_ = handed_ = status.applied;
-  last_change_ = status.last;  // or before
+  last_change_ = last_command_ = status.last;  // or before
 }
 
 Status Driver::may_lead() const {
@@ -302,7 +302,7 @@ Status Driver::round() {
 }
 
 Status Driver::handle(const Core::Ready& ready) {
-  note_changes(ready);
+  note_entries(ready);
   // A member that learns of its removal may be shut down, so the sender must not forget that the
   // removal is committed. And the only voter of a cluster becomes leader at once: if it forgot its
   // term, it could lead in the same term again, with other entries.
@@ -321,13 +321,19 @@ Status Driver::handle(const Core::Ready& ready) {
   return {};
 }
 
-void Driver::note_changes(const Core::Ready& ready) {
-  if (ready.snapshot) last_change_ = std::min(last_change_, ready.snapshot->index);
+void Driver::note_entries(const Core::Ready& ready) {
+  if (ready.snapshot) {
+    last_change_ = std::min(last_change_, ready.snapshot->index);
+    last_command_ = ready.snapshot->index;
+  }
   if (ready.entries.empty()) return;
   // These entries replace all that the log had from their index on.
-  last_change_ = std::min(last_change_, Index(ready.entries.front().index.value() - 1));
+  const Index last_kept(ready.entries.front().index.value() - 1);
+  last_change_ = std::min(last_change_, last_kept);
+  last_command_ = std::min(last_command_, last_kept);
   for (const EntryView& entry : ready.entries) {
     if (entry.kind == EntryKind::kChange) last_change_ = entry.index;
+    if (entry.kind == EntryKind::kNormal && !entry.data.empty()) last_command_ = entry.index;
   }
 }
 

@@ -136,6 +136,8 @@ class Driver {
 
   // A removed member is reported as a follower without a leader.
   [[nodiscard]] Core::Status status() const;
+  // No entry after this one has a command. The first entry of a term has none.
+  [[nodiscard]] Index last_command() const { return last_command_; }
   [[nodiscard]] Index matched(RaftId peer) const { return core_.matched(peer); }
   [[nodiscard]] const Members& members() const { return members_; }
   [[nodiscard]] StateMachine& machine() const { return machine_; }
@@ -165,7 +167,7 @@ class Driver {
   void propose_together(std::vector<std::unique_ptr<Proposal>> proposals);
   [[nodiscard]] Status why_refused() const;
   Status handle(const Core::Ready& ready);
-  void note_changes(const Core::Ready& ready);
+  void note_entries(const Core::Ready& ready);
   // Whether `ready` may commit a membership change, or an entry before one.
   [[nodiscard]] bool may_commit_change(const Core::Ready& ready) const;
   // Whether `ready` has a term or a vote that is not on disk yet.
@@ -209,6 +211,7 @@ class Driver {
   HardState state_;       // as the core has it
   HardState written_;     // as it is on disk
   Index last_change_;     // no membership change in the log comes after it
+  Index last_command_;    // and no command comes after this one
   Core::Status noticed_;  // last reported to the state machine
   ReadRounds reads_;
   std::vector<std::unique_ptr<Proposal>> gathered_;  // with log space reserved

@@ -27,7 +27,8 @@ DriverThread::DriverThread(Driver& driver, Executor& reader, Options options,
       tick_due_(options.clock.now() + options.tick),
       updates_(options.update_delay),
       due_(tick_due_),
-      status_(driver.status()) {
+      status_(driver.status()),
+      last_command_(driver.last_command()) {
   driver.work_beside(
       {&reader, [this](std::function<void(Driver&)> what) { (void)call(std::move(what)); }});
   thread_ = Thread("raft", [this] { run(); });
@@ -136,6 +137,11 @@ bool DriverThread::call(std::function<void(Driver&)> what) {
 Core::Status DriverThread::status() {
   MutexLock lock(mutex_);
   return status_;
+}
+
+Index DriverThread::last_command() {
+  MutexLock lock(mutex_);
+  return last_command_;
 }
 
 bool DriverThread::can_write() {
@@ -268,6 +274,7 @@ void DriverThread::run_round() {
   {
     MutexLock lock(mutex_);
     status_ = driver_.status();
+    last_command_ = driver_.last_command();
     can_write_ = driver_.can_write();
     is_majority_full_ = driver_.is_majority_full();
     majority_free_bytes_ = driver_.majority_free_bytes();

@@ -64,6 +64,7 @@ class DriverThread {
 
   // As of the last round.
   [[nodiscard]] Core::Status status() EXCLUDES(mutex_);
+  [[nodiscard]] Index last_command() EXCLUDES(mutex_);
   [[nodiscard]] bool can_write() EXCLUDES(mutex_);
   [[nodiscard]] bool is_majority_full() const { return is_majority_full_; }
   [[nodiscard]] std::uint64_t majority_free_bytes() const { return majority_free_bytes_; }
@@ -124,6 +125,7 @@ class DriverThread {
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;  // the thread accepts no more events
   Core::Status status_ GUARDED_BY(mutex_);
+  Index last_command_ GUARDED_BY(mutex_);
   bool can_write_ GUARDED_BY(mutex_) = true;
   bool is_stuck_ GUARDED_BY(mutex_) = false;
   bool holding_back_ GUARDED_BY(mutex_) = false;

@@ -109,6 +109,7 @@ class Consensus {
 
   // As of the last round.
   [[nodiscard]] raft::Core::Status status() const { return thread_->status(); }
+  [[nodiscard]] raft::Index last_command() const { return thread_->last_command(); }
   [[nodiscard]] bool can_write() const { return thread_->can_write(); }
   [[nodiscard]] bool is_majority_full() const { return thread_->is_majority_full(); }
   [[nodiscard]] std::uint64_t majority_free_bytes() const { return thread_->majority_free_bytes(); }

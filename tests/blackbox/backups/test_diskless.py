@@ -468,15 +468,20 @@ def test_stop_reports_writes_that_it_cannot_archive(has_backup, start, documente
     assert "the last writes are not archived" in node.log()
 
 
-@pytest.mark.parametrize("order", ["leader", "together", "followers fail", "leader fails"])
-def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, documented, home):
-    flags = documented(directory(home / "b"), history="1h")
+def bootstrap(make_member, flags):
     nodes = [make_member("-bootstrap-expect", "3", *flags) for _ in range(3)]
     for node in nodes:
         node.flags += ("-join", ",".join(each.raft_address for each in nodes))
     launch(nodes)
     for node in nodes:
         eventually(lambda: node.is_ready() and node.has_booted(), within=60)
+    return nodes
+
+
+@pytest.mark.parametrize("order", ["leader", "together", "followers fail", "leader fails"])
+def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, documented, home):
+    flags = documented(directory(home / "b"), history="1h")
+    nodes = bootstrap(make_member, flags)
     leader = make_member.all.leader()
     leader.client.must(TABLE)
     assert "CREATE TABLE" in leader.client.send("GET", "/db/history").text
@@ -495,3 +500,20 @@ def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, docu
         node.signal(signal.SIGTERM)
     assert {node.wait() for node in stopped} == {0}
     assert restored(flags[1]) == [[1, "last"]]
+
+
+@pytest.mark.parametrize("late", [0, 1])
+def test_member_that_stops_last_needs_no_leader(late, make_member, documented, home):
+    flags = documented(directory(home / "b"))
+    nodes = bootstrap(make_member, flags)
+    leader = make_member.all.leader()
+    rows = archive(leader, TABLE, [INSERT, "a"])
+    followers = [node for node in nodes if node is not leader]
+    last = followers.pop(late)
+    eventually(lambda: last.client.query([SELECT], level="none").json["results"][0].get("values") == rows)
+    # The follower may be elected, and exit before anyone learns that its first entry is committed.
+    for node in leader, *followers:
+        node.signal(signal.SIGTERM)
+    assert [node.wait() for node in (leader, *followers)] == [0, 0]
+    assert last.stop() == 0
+    assert restored(flags[1]) == rows

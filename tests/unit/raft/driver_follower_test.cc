@@ -185,6 +185,19 @@ TEST_F(DriverFollowerTest, EntriesAreReplacedByALaterLeaders) {
   EXPECT_EQ(driver->status().last_term, Term(3));
 }
 
+TEST_F(DriverFollowerTest, LastCommandIsNeitherEmptyNorReplaced) {
+  begin();
+  deliver_entries(2, 2, 2, 3, 1, 1);
+  deliver_entries(2, 2, 5, 1, 2, 1, 0);
+  ASSERT_EQ(answer().index, Index(5));
+  EXPECT_EQ(driver->last_command(), Index(4));
+  deliver_entries(3, 3, 4, 1, 2, 1, 0);
+  ASSERT_EQ(answer().index, Index(4));
+  EXPECT_EQ(driver->last_command(), Index(3));
+  ASSERT_TRUE(restart().ok());
+  EXPECT_GE(driver->last_command(), Index(3));
+}
+
 TEST_F(DriverFollowerTest, CommitIndexAloneIsNotWritten) {
   begin();
   deliver_entries(2, 2, 2, 5, 1, 1);

@@ -285,6 +285,13 @@ void SimMember::audit() {
     return parts_.checker.fail(fmt::format("{} has a log up to {} and wrote it up to {}",
                                            id_.value(), status.last.value(), log.last().value()));
   }
+  for (Index at = driver_->last_command().next(); at <= status.last; at = at.next()) {
+    const LogEntry* entry = log.find(at);
+    if (entry != nullptr && entry->kind == EntryKind::kNormal && !entry->data.empty()) {
+      return parts_.checker.fail(
+          fmt::format("{} has a command at {}, after its last one", id_.value(), at.value()));
+    }
+  }
   for (Index at = std::max(log_.core->tail_first(), log.before.next()); at <= status.last;) {
     for (const EntryView& entry : log_.core->entries(at, status.last.next(), 10'000)) {
       if (log.find(entry.index) == nullptr || *log.find(entry.index) != LogEntry(entry)) {
