@@ -297,8 +297,9 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
     builder.begin_statement("SELECT count(*) FROM w WHERE seq = ?");
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(seq)));
   }
-  // Only a leader serves strong reads. The server forwards them, and the simulation does not.
-  const bool is_served = level == execution::Level::kLinearizable || leads();
+  // The server forwards strong reads, and those of a follower that lags. The simulation does not.
+  const bool may_lag = world_.waits.follows_long_pause() && !api_->follower_reads().is_available();
+  const bool is_served = leads() || (level == execution::Level::kLinearizable && !may_lag);
   const std::uint64_t wait =
       is_served && is_member() ? world_.waits.begin(SimWaits::Kind::kRead) : 0;
   const auto run = [this, query, seq, begun_ms, wait](execution::Level at) {

@@ -26,6 +26,7 @@ class SimWaits {
   static constexpr std::uint64_t kQueuedWriteMsMax = 4000;
   static constexpr std::uint64_t kLongWriteMs = 120;  // three entries, one after the other
   static constexpr std::uint64_t kLongPauseMs = 150;
+  static constexpr std::uint64_t kCatchUpMs = 1000;
 
   // Both must outlive it.
   SimWaits(const std::uint64_t& now_ms, raft::RaftChecker& checker)
@@ -43,6 +44,8 @@ class SimWaits {
   // A snapshot pauses a member's writes for so long. The bounds include short pauses. A long one
   // comes on top for writes. It excuses reads, which the server would forward to the leader.
   void note_pause(std::uint64_t ms);
+  // Whether a follower may still catch up after a long pause, and so leave reads to the leader.
+  [[nodiscard]] bool follows_long_pause() const { return now_ms_ < pause_ends_ms_ + kCatchUpMs; }
   // Fails the history if a wait has exceeded its bound.
   void check();
 
