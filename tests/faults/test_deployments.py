@@ -20,7 +20,7 @@ import pytest
 from archives import wait_until_archived
 from client import Client
 from fault_run import new_seed
-from members import Member
+from members import Member, bootstrap
 from node import ROOT, RQLITED, eventually, launch
 from seaweedfs import WEED, SeaweedFs
 from stalling_link import StallingLink
@@ -259,12 +259,8 @@ def test_writes_resume_after_a_new_container_has_died(container):
 def start_cluster(container):
     nodes = [container() for _ in range(3)]
     for node in nodes:
-        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes),
-                       "-write-queue-timeout", "500ms")
-    launch(nodes)
-    for node in nodes:
-        eventually(node.is_ready, within=60)
-    return nodes
+        node.flags += ("-write-queue-timeout", "500ms")
+    return bootstrap(nodes)
 
 
 def test_two_of_three_members_resume_after_their_successors_have_stopped(container):

@@ -17,8 +17,8 @@ import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from certificates import Authority
 from fakes.http_service import HttpService, QuietHandler
-from members import Nodes
-from node import eventually, free_ports, launch
+from members import Nodes, bootstrap
+from node import eventually, free_ports
 from recovery import peers, put, stop_all
 from storages import KEYS, Gcs, counts, directory, in_environment, wait_for, wait_until_stored
 
@@ -308,13 +308,8 @@ def test_s3_keeps_latest_backups_and_each_can_be_restored(make_member, s3, backu
     first.kill()
 
     # Three new nodes, each of which has the flag.
-    flags = ("-bootstrap-expect", "3", *backups.restore(place, timestamp=True))
-    nodes = [in_environment(make_member(*flags)) for _ in range(3)]
-    for node in nodes:
-        node.flags += ("-join", ",".join(each.raft_address for each in nodes))
-    launch(nodes)
-    for node in nodes:
-        eventually(node.is_ready, within=30)
+    flags = backups.restore(place, timestamp=True)
+    nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
     assert nodes[0].client.column("SELECT name FROM foo") == names
 
     def sum_of(name):

@@ -4,6 +4,7 @@ import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
+from members import bootstrap
 from node import eventually, launch
 from storages import counts, in_environment, wait_until_stored
 
@@ -102,13 +103,8 @@ def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, back
 @pytest.mark.quick
 def test_removed_member_joins_again_without_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup"))
-    flags = ("-bootstrap-expect", "3", *backups.restore(s3.place()))
-    nodes = [in_environment(make_member(*flags)) for _ in range(3)]
-    for node in nodes:
-        node.flags += ("-join", ",".join(each.raft_address for each in nodes))
-    launch(nodes)
-    for node in nodes:
-        eventually(lambda: node.is_ready() and node.has_booted(), within=30)
+    flags = backups.restore(s3.place())
+    bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
     s3.stop()
     removed = make_member.all.followers()[0]
     name = removed.flags[removed.flags.index("-node-id") + 1]

@@ -11,8 +11,8 @@ from contextlib import closing
 import pytest
 
 from archives import SELECT, archive, restored, tool
-from members import INSERT, TABLE
-from node import ROOT, eventually, launch
+from members import INSERT, TABLE, bootstrap
+from node import ROOT, eventually
 from recovery import forget_to_join, peers, put
 from shared_library import compile_library
 from storages import counts, directory, in_environment, wait_for
@@ -173,12 +173,7 @@ def test_restarted_container_takes_no_writes_until_it_reaches_the_storage(start,
 
 def test_leader_that_has_not_reached_the_storage_steps_down(make_member, documented, s3):
     flags = documented(s3.place())
-    nodes = [in_environment(make_member(*flags)) for _ in range(3)]
-    for node in nodes:
-        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
-    launch(nodes)
-    for node in nodes:
-        eventually(node.is_ready, within=60)
+    nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
     nodes[0].client.must(TABLE)
     s3.process.send_signal(signal.SIGSTOP)
     try:
@@ -468,20 +463,10 @@ def test_stop_reports_writes_that_it_cannot_archive(has_backup, start, documente
     assert "the last writes are not archived" in node.log()
 
 
-def bootstrap(make_member, flags):
-    nodes = [make_member("-bootstrap-expect", "3", *flags) for _ in range(3)]
-    for node in nodes:
-        node.flags += ("-join", ",".join(each.raft_address for each in nodes))
-    launch(nodes)
-    for node in nodes:
-        eventually(lambda: node.is_ready() and node.has_booted(), within=60)
-    return nodes
-
-
 @pytest.mark.parametrize("order", ["leader", "together", "followers fail", "leader fails"])
 def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, documented, home):
     flags = documented(directory(home / "b"), history="1h")
-    nodes = bootstrap(make_member, flags)
+    nodes = bootstrap([make_member(*flags) for _ in range(3)])
     leader = make_member.all.leader()
     leader.client.must(TABLE)
     assert "CREATE TABLE" in leader.client.send("GET", "/db/history").text
@@ -505,7 +490,7 @@ def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, docu
 @pytest.mark.parametrize("late", [0, 1])
 def test_member_that_stops_last_needs_no_leader(late, make_member, documented, home):
     flags = documented(directory(home / "b"))
-    nodes = bootstrap(make_member, flags)
+    nodes = bootstrap([make_member(*flags) for _ in range(3)])
     leader = make_member.all.leader()
     rows = archive(leader, TABLE, [INSERT, "a"])
     followers = [node for node in nodes if node is not leader]

@@ -5,8 +5,8 @@ from contextlib import closing
 
 import pytest
 
-from members import INSERT, TABLE
-from node import eventually, launch, run
+from members import INSERT, TABLE, bootstrap
+from node import eventually, run
 from storages import Backups, directory
 
 HELD = ("-cluster-level-max", "7")
@@ -39,12 +39,8 @@ def test_level_rises_only_without_the_flag_and_never_falls(start_node):
 @pytest.mark.parametrize("holder", [0, 2])
 def test_one_node_holds_the_level_of_a_new_cluster(make_member, holder):
     nodes = [make_member() for _ in range(3)]
-    for node in nodes:
-        node.flags += ("-bootstrap-expect", "3", "-join", ",".join(each.raft_address for each in nodes))
     nodes[holder].flags += HELD
-    launch(nodes)
-    for node in nodes:
-        eventually(node.is_ready)
+    bootstrap(nodes)
     nodes[1].client.must(TABLE)
     assert [level(node) for node in nodes] == [7] * 3
 

@@ -2,7 +2,7 @@
 
 import socket
 
-from node import Node, eventually
+from node import Node, eventually, launch
 
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)"
 INSERT = "INSERT INTO t(v) VALUES(?)"
@@ -56,6 +56,17 @@ class Member(Node):
 
     def rows(self, level="none"):
         return self.client.query(["SELECT count(*) FROM t"], level=level).results[0]["values"][0][0]
+
+
+def bootstrap(nodes):
+    """Launches `nodes` together as a new cluster, and returns them when all are ready."""
+    addresses = ",".join(node.raft_address for node in nodes)
+    for node in nodes:
+        node.flags += ("-bootstrap-expect", str(len(nodes)), "-join", addresses)
+    launch(nodes)
+    for node in nodes:
+        eventually(lambda: node.is_ready() and node.has_booted(), within=60)
+    return nodes
 
 
 def ids(nodes):
