@@ -11,6 +11,7 @@ from contextlib import closing
 import pytest
 
 from archives import SELECT, archive, restored, tool
+from fakes.slow_link import SlowLink
 from members import INSERT, TABLE, bootstrap
 from node import ROOT, eventually
 from recovery import forget_to_join, peers, put
@@ -487,18 +488,29 @@ def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, docu
     assert restored(flags[1]) == [[1, "last"]]
 
 
-@pytest.mark.parametrize("late", [0, 1])
-def test_member_that_stops_last_needs_no_leader(late, make_member, documented, home):
-    flags = documented(directory(home / "b"))
-    nodes = bootstrap([make_member(*flags) for _ in range(3)])
-    leader = make_member.all.leader()
-    rows = archive(leader, TABLE, [INSERT, "a"])
-    followers = [node for node in nodes if node is not leader]
-    last = followers.pop(late)
-    eventually(lambda: last.client.query([SELECT], level="none").json["results"][0].get("values") == rows)
-    # The follower may be elected, and exit before anyone learns that its first entry is committed.
-    for node in leader, *followers:
-        node.signal(signal.SIGTERM)
-    assert [node.wait() for node in (leader, *followers)] == [0, 0]
+def test_member_that_stops_last_needs_no_leader(make_member, documented, home, request):
+    flags = documented(directory(home / "b"), stop_timeout="3s")
+    nodes = [make_member(*flags) for _ in range(3)]
+    links = [SlowLink(node.raft_port) for node in nodes]
+    for node, link in zip(nodes, links):
+        request.addfinalizer(link.close)
+        node.flags += ("-raft-adv-addr", link.address)
+    bootstrap(nodes)
+    first, *others = sorted(nodes, key=lambda node: node.client.status("store.raft.state") != "Leader")
+    rows = archive(first, TABLE, [INSERT, "a"])
+    index = first.client.status("store.raft.last_log_index")
+    for node in others:
+        eventually(lambda: node.client.status("store.raft.applied_index") == index)
+
+    # The next leader fails after it has sent its first entry, and before it can commit it.
+    for link in links:
+        link.delay(0.2)
+    first.kill()
+    eventually(lambda: all(node.client.status("store.raft.last_log_index") > index for node in others),
+               within=60)
+    successor, last = sorted(others, key=lambda node: node.client.status("store.raft.state") != "Leader")
+    successor.kill()
+    eventually(lambda: not last.leader_address(), within=60)
+
     assert last.stop() == 0
     assert restored(flags[1]) == rows

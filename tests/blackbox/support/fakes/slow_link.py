@@ -12,10 +12,13 @@ class Pace:
 
     def __init__(self):
         self.bytes_per_second = None  # as fast as it goes
+        self.latency = 0.0  # seconds
         self._lock = threading.Lock()
         self._next = 0.0
 
     def keep(self, size):
+        if self.latency:
+            time.sleep(self.latency)
         if self.bytes_per_second is None:
             return
         with self._lock:
@@ -38,6 +41,10 @@ class SlowLink:
     def slow_down(self, bytes_per_second):
         for pace in self._paces:
             pace.bytes_per_second = bytes_per_second
+
+    def delay(self, seconds):
+        for pace in self._paces:
+            pace.latency = seconds
 
     def close(self):
         self._listener.close()
