@@ -50,6 +50,20 @@ Status check_orphans(const Bucket& bucket, const Bucket::Inventory& found, const
   return {};
 }
 
+// Whether a gap among `segments` hides writes that the archive should have after `backup`. A gap
+// also follows the backups of a period without an archive, but those have no pointer.
+Result<bool> has_gap_after(const Bucket& bucket, const std::string& backup,
+                           const std::vector<Object>& segments) {
+  const auto gap = std::ranges::find(segments, Object::Kind::kGap, &Object::kind);
+  if (gap == segments.end()) return false;
+  const Result<std::vector<Bucket::Pointer>> pointers =
+      bucket.pointers(backup::stamp_in(backup, bucket.name()).value_or(WallTime()));
+  if (!pointers.ok()) return pointers.error();
+  return std::ranges::any_of(*pointers, [&](const Bucket::Pointer& each) {
+    return each.backup == backup && each.cluster == gap->cluster;
+  });
+}
+
 // For a write, or within one cluster: only a backup with a base will do.
 Result<Plan> plan_in_cluster(const Bucket& bucket, const Goal& goal, std::string cluster) {
   const Result<Bucket::Inventory> found = bucket.inventory(cluster);
@@ -77,7 +91,7 @@ Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, 
   const Object* base = newest_base(found, goal, "");
   Status lacks_base;
   if (!stamped.empty() && (base == nullptr || bucket.backup_of(*base) < stamped)) {
-    lacks_base = check_has_no_writes(bucket, found, stamped);
+    lacks_base = check_has_no_writes(bucket, found, stamped, goal);
     if (lacks_base.ok()) {
       base = nullptr;
     } else {
@@ -279,7 +293,7 @@ Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, con
 }
 
 Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
-                           const std::string& backup) {
+                           const std::string& backup, const Goal& goal) {
   const Result<backup::Version> version = version_of(bucket, backup);
   if (!version.ok()) return version.error();
   // A copy of a bucket may have lost the backups' metadata. Then only times tell.
@@ -300,7 +314,11 @@ Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
     if (!segments.ok()) return segments.error();
     const Result<std::int64_t> changed_at = bucket.last_change_in(*segments, INT64_MAX);
     if (!changed_at.ok()) return changed_at.error();
-    if (*changed_at > (is_known ? 0 : time)) {
+    // A restore without a time ends before a gap anyway.
+    const Result<bool> has_gap =
+        goal.unix_milliseconds ? has_gap_after(bucket, backup, *segments) : false;
+    if (!has_gap.ok()) return has_gap.error();
+    if (*has_gap || *changed_at > (is_known ? 0 : time)) {
       return invalid(fmt::format("the object {}{}*.json that describes the backup {} is missing",
                                  bucket.folder_of(cluster), Object::kBasePrefix, backup));
     }

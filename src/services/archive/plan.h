@@ -56,9 +56,10 @@ Result<Plan> plan_restore(const Bucket& bucket, const backup::RestoreConfig& con
 Result<Plan> plan_from(const Bucket& bucket, const Bucket::Inventory& found, const Object& base,
                        const Goal& goal);
 
-// The error of a backup that lacks its base although the archive has writes after it; else ok.
+// The error of a backup that lacks its base although the archive has writes after it, or a gap in
+// which the time of `goal` may lie; else ok.
 Status check_has_no_writes(const Bucket& bucket, const Bucket::Inventory& found,
-                           const std::string& backup);
+                           const std::string& backup, const Goal& goal = {});
 // The error for a base without its backup.
 Status missing_backup(const Bucket& bucket, const Object& orphan);
 // The error for a load or a gap.

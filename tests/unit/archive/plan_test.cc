@@ -29,6 +29,30 @@ TEST_F(PlanTest, NamesMissingBaseWithOrWithoutMetadata) {
   EXPECT_THAT(restored(), HasSubstr("describes the backup " + bucket_.backup_of(base)));
 }
 
+TEST_F(PlanTest, MissingBaseDoesNotHideAGapFromATime) {
+  const Object base = back_up("A");
+  history_.write("b");
+  const Goal time = this_time();
+  history_.erase();
+  upload();
+  storage_.objects.erase(bucket_.path_of(base));
+  EXPECT_THAT(restored(time), HasSubstr("describes the backup " + bucket_.backup_of(base)));
+  EXPECT_EQ(restored(), "A");
+}
+
+TEST_F(PlanTest, BackupFromAPauseOfTheArchiveIsRestoredAlone) {
+  back_up("");
+  archive("a");
+  clock_.advance(1s);
+  storage_.add(backup::with_stamp(bucket_.name(), clock_.wall_now()), {history_.last(), "c"}, "A");
+  const Goal time = this_time();
+  history_.write("b");
+  history_.erase();
+  upload();
+  back_up("AB");
+  EXPECT_EQ(restored(time), "A");
+}
+
 TEST_F(PlanTest, FailedUploadOfBackupLosesNothing) {
   back_up("");
   history_.write("a");
