@@ -19,7 +19,8 @@ namespace rqlite::archive {
 //
 //   history/link-<series>-<stamp>_<cluster>_<predecessor>_<last>_<unchanged until>
 //
-// Earlier releases neither store nor see links.
+// The first cluster of a storage has the predecessor "none". Earlier releases neither store nor see
+// links.
 struct Link {
   std::uint32_t stamp = 0;  // of that backup
   std::string cluster = {};

@@ -21,7 +21,7 @@ class Archive {
 
   // The last Database::copy(), which has this checksum, is about to be stored as `name`. After an
   // error it must not be. `is_extra`: it was only made because of wants_backup(). `continued`:
-  // as continued_state() says.
+  // as continued_state() or empty_state() says.
   virtual Status before_backup(const std::string& name, const std::string& sha256, bool is_extra,
                                const std::optional<Version>& continued) = 0;
   // The backups that `keep` must spare, because they lead to writes that no later cluster has.

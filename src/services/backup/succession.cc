@@ -78,6 +78,8 @@ std::optional<Version> continued_state(const Version& last, const Claim& claim) 
   return end.value_or(Version{0, last.cluster});
 }
 
+Version empty_state() { return {UINT64_MAX, "none"}; }
+
 Version origin_of(const Stored& stored) {
   if (stored.version != Version()) return stored.version;
   return {0, fmt::format("object-{:016x}", XXH3_64bits(stored.mark.data(), stored.mark.size()))};

@@ -64,6 +64,9 @@ Status may_replace(const Stored& last, const Claim& claim);
 // If `last` is another cluster's: the state that a backup after it continues, or gives up by the
 // operator's will. Later writes of that state's cluster are a fork.
 std::optional<Version> continued_state(const Version& last, const Claim& claim);
+// The same for a backup into an empty storage: it names no real cluster. Two clusters may both find
+// the storage empty, and a restore must then learn of both.
+Version empty_state();
 
 // What a cluster that is restored from `stored` continues. An object that names neither a cluster
 // nor an index is known by its mark.

@@ -346,8 +346,8 @@ Status Uploader::store(const std::string& name, const Copy& made, const Claim& c
   RETURN_IF_ERROR(may_store(there, claim));
   // A node reads the index before it copies, so the other backup may be newer than its index says.
   if (there.ok() && *there && *there != last) return replaced_meanwhile();
-  const std::optional<Version> continued =
-      there.ok() && *there ? continued_state((*there)->version, claim) : std::nullopt;
+  std::optional<Version> continued;
+  if (there.ok()) continued = *there ? continued_state((*there)->version, claim) : empty_state();
   if (config_.timestamp) {
     // A backup of the same second has the same name.
     there = deps_.storage.find(name);

@@ -172,6 +172,21 @@ def test_restarted_container_takes_no_writes_until_it_reaches_the_storage(start,
     node.client.must([INSERT, "a"])
 
 
+def test_restore_finds_both_clusters_that_began_with_an_empty_storage(start, documented, home):
+    # Neither sees the other's objects, as if their first uploads had stalled.
+    nodes = []
+    for name in "a", "b":
+        nodes.append(start(documented(directory(home / name), handover=False)))
+        nodes[-1].client.must(TABLE, [INSERT, name])
+        wait_for(nodes[-1], "num_uploads_ok")
+    nodes[0].client.must([INSERT, "newest"])
+    assert [node.stop() for node in nodes] == [0, 0]
+    shutil.copytree(home / "b", home / "a", dirs_exist_ok=True)
+    node = start(documented(directory(home / "a"), handover=False))
+    assert node.client.rows(SELECT) == [[1, "a"], [2, "newest"]]
+    assert "two clusters have written at the same time" in node.log()
+
+
 def test_leader_that_has_not_reached_the_storage_steps_down(make_member, documented, s3):
     flags = documented(s3.place())
     nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
