@@ -309,7 +309,7 @@ def test_s3_keeps_latest_backups_and_each_can_be_restored(make_member, s3, backu
 
     # Three new nodes, each of which has the flag.
     flags = backups.restore(place, timestamp=True)
-    nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
+    nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)], within=30)
     assert nodes[0].client.column("SELECT name FROM foo") == names
 
     def sum_of(name):

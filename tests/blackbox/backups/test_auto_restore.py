@@ -104,7 +104,7 @@ def test_members_that_join_during_a_restore_get_the_backup(make_member, s3, back
 def test_removed_member_joins_again_without_the_backup(make_member, s3, backups):
     s3.put("db.gz", database("from the backup"))
     flags = backups.restore(s3.place())
-    bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
+    bootstrap([in_environment(make_member(*flags)) for _ in range(3)], within=30)
     s3.stop()
     removed = make_member.all.followers()[0]
     name = removed.flags[removed.flags.index("-node-id") + 1]

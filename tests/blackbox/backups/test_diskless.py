@@ -503,6 +503,22 @@ def test_cluster_records_at_once_and_stops_in_any_order(order, make_member, docu
     assert restored(flags[1]) == [[1, "last"]]
 
 
+@pytest.mark.parametrize("late", [0, 1])
+def test_two_members_stop_together_and_the_third_later(late, make_member, documented, home):
+    flags = documented(directory(home / "b"))
+    nodes = bootstrap([make_member(*flags) for _ in range(3)])
+    leader = make_member.all.leader()
+    rows = archive(leader, TABLE, [INSERT, "a"])
+    followers = [node for node in nodes if node is not leader]
+    last = followers.pop(late)
+    eventually(lambda: last.client.query([SELECT], level="none").json["results"][0].get("values") == rows)
+    for node in leader, *followers:
+        node.signal(signal.SIGTERM)
+    assert [node.wait() for node in (leader, *followers)] == [0, 0]
+    assert last.stop() == 0
+    assert restored(flags[1]) == rows
+
+
 def test_member_that_stops_last_needs_no_leader(make_member, documented, home, request):
     flags = documented(directory(home / "b"), stop_timeout="3s")
     nodes = [make_member(*flags) for _ in range(3)]

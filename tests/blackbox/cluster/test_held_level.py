@@ -40,7 +40,7 @@ def test_level_rises_only_without_the_flag_and_never_falls(start_node):
 def test_one_node_holds_the_level_of_a_new_cluster(make_member, holder):
     nodes = [make_member() for _ in range(3)]
     nodes[holder].flags += HELD
-    bootstrap(nodes)
+    bootstrap(nodes, within=20)
     nodes[1].client.must(TABLE)
     assert [level(node) for node in nodes] == [7] * 3
 

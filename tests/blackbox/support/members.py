@@ -58,14 +58,14 @@ class Member(Node):
         return self.client.query(["SELECT count(*) FROM t"], level=level).results[0]["values"][0][0]
 
 
-def bootstrap(nodes):
+def bootstrap(nodes, within=60):
     """Launches `nodes` together as a new cluster, and returns them when all are ready."""
     addresses = ",".join(node.raft_address for node in nodes)
     for node in nodes:
         node.flags += ("-bootstrap-expect", str(len(nodes)), "-join", addresses)
     launch(nodes)
     for node in nodes:
-        eventually(lambda: node.is_ready() and node.has_booted(), within=60)
+        eventually(lambda: node.is_ready() and node.has_booted(), within)
     return nodes
 
 
