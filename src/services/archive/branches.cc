@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "services/backup/succession.h"
 
 namespace rqlite::archive {
 namespace {
@@ -95,8 +96,9 @@ Result<std::vector<Branch>> find_branches(const Bucket& bucket, std::size_t link
       if (age < links_max && std::ranges::count(clusters, each) == 0) clusters.push_back(each);
     }
   }
+  std::erase(clusters, backup::empty_state().cluster);
   std::vector<Branch> branches;
-  if (clusters.empty()) return branches;
+  if (clusters.size() < 2) return branches;
   const Result<Bucket::Inventory> found = bucket.inventory_of_each(std::move(clusters));
   if (!found.ok()) return found.error();
   std::map<std::string, Object> newest;

@@ -50,7 +50,8 @@ struct Branch {
 };
 // A start looks for forks among the clusters of this many earlier restores.
 inline constexpr std::size_t kLinksChecked = 8;
-// The clusters of the newest links, each of which costs a few requests.
+// The clusters of the newest links, each of which costs a few requests. None if the links name only
+// one cluster, because a fork needs two.
 Result<std::vector<Branch>> find_branches(const Bucket& bucket, std::size_t links_max = SIZE_MAX);
 
 }  // namespace rqlite::archive

@@ -6,6 +6,7 @@
 #include "archive/archive_fixture.h"
 #include "services/archive/handover_folder.h"
 #include "services/archive/pruning.h"
+#include "services/backup/succession.h"
 
 namespace rqlite::archive {
 namespace {
@@ -94,6 +95,14 @@ TEST_F(BranchesTest, StateThatTheOperatorHasGivenUpIsNoBranch) {
   start_cluster("d");
   back_up("2", backup::Version{UINT64_MAX, "c"});
   EXPECT_THAT(branches(), ElementsAre("d"));
+}
+
+TEST_F(BranchesTest, FirstClusterIsABranchOnlyBesideAnother) {
+  back_up("1a", backup::empty_state());
+  EXPECT_THAT(branches(), IsEmpty());
+  start_cluster("d");
+  back_up("2", backup::empty_state());
+  EXPECT_THAT(branches(), ElementsAre("c", "d"));
 }
 
 TEST_F(BranchesTest, TimeBeforeTheFirstChangeOfARestoredClusterHasTheStateBefore) {
