@@ -220,11 +220,13 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
         first.client.must(["DELETE FROM written WHERE key = ?", ROW])
     first.kill()
     eventually(lambda: leader.client.status("store.raft.state") == "Leader")
+    # Until the leader has heard of the full disk, it sends a write whose outcome stays unknown.
+    eventually(lambda: value(leader, "rqlite_store_disk_full") == 1)
     assert value(leader, "rqlite_raft_commit_stalled") == 0
     with concurrent.futures.ThreadPoolExecutor() as pool:
         def ask(path, *body):
             return pool.submit(leader.new_client().send, "POST", path, [*body])
-        write = ask("/db/execute", [INSERT, "unknown"])
+        write = ask("/db/execute", [INSERT, "lost"])
         strong = ask("/db/query?level=strong", "SELECT 1")
         for node in (leader, full):
             reply = node.new_client().query(["SELECT 1"], level="linearizable",
@@ -232,7 +234,7 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
             assert "timeout" in reply.text
         assert not write.done() and not strong.done()
         # After half a minute nobody waits any longer, and nobody else begins to.
-        assert "no majority has stored it in time" in write.result().text
+        assert "the write was interrupted: nothing is stored" in write.result().text
         assert "no majority" in strong.result().text
     assert value(leader, "rqlite_raft_commit_stalled") == 1
     leader.await_log("no majority of the members stores this leader's entries")
@@ -240,7 +242,7 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
     ballast.drop()
     eventually(lambda: plain(leader.client, "after"))
     eventually(lambda: value(leader, "rqlite_raft_commit_stalled") == 0)
-    assert leader.client.column("SELECT key FROM written") in (["after"], ["unknown", "after"])
+    assert leader.client.column("SELECT key FROM written") == ["after"]
 
 
 def test_no_delete_stalls_followers_that_have_less_space_than_the_leader(make_member, small_disks):
