@@ -1,7 +1,11 @@
 #pragma once
 
+#include <pthread.h>
+
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <ctime>
 #include <mutex>
 
 // For Clang's thread-safety analysis, whose findings are errors in our Clang builds. Other
@@ -56,10 +60,15 @@ class CondVar {
     lock.release();
   }
 
+  // Not std::condition_variable::wait_until(): a C++ library that was built for an old glibc
+  // converts the deadline to the time of day, so that setting the clock back would stop all timers.
   void wait_until(Mutex& mutex, std::chrono::steady_clock::time_point deadline) REQUIRES(mutex) {
-    std::unique_lock<std::mutex> lock(mutex.mutex_, std::adopt_lock);
-    condition_.wait_until(lock, deadline);
-    lock.release();
+    using std::chrono::nanoseconds;
+    constexpr nanoseconds::rep kPerSecond = std::nano::den;
+    const nanoseconds::rep nanos = std::max(deadline.time_since_epoch(), nanoseconds(0)).count();
+    const timespec until{.tv_sec = nanos / kPerSecond, .tv_nsec = nanos % kPerSecond};
+    pthread_cond_clockwait(condition_.native_handle(), mutex.mutex_.native_handle(),
+                           CLOCK_MONOTONIC, &until);
   }
 
   void notify_one() noexcept { condition_.notify_one(); }
