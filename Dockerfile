@@ -1,6 +1,7 @@
 # Builds an image from source: docker build -t rqlite .
 # docs/operations/install.md describes its arguments and variables.
 FROM debian:13-slim AS build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 COPY . /src
 RUN /src/packaging/image/from-source /out
 

@@ -1,5 +1,5 @@
 # Builds for the processor RQLITE_ARCHITECTURE, amd64 or arm64, with what packaging/toolchain has fetched.
-# No header and no library comes from this machine, only GCC itself.
+# No header and no library comes from this machine, except for Rust's standard library.
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES RQLITE_ARCHITECTURE)
 set(CMAKE_SYSTEM_NAME Linux)
 if(RQLITE_ARCHITECTURE STREQUAL "amd64")
@@ -13,22 +13,20 @@ set(CMAKE_LIBRARY_ARCHITECTURE ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu)
 
 get_filename_component(toolchains ${CMAKE_CURRENT_LIST_DIR}/../build/toolchain ABSOLUTE)
 set(RQLITE_TOOLCHAIN ${toolchains}/${RQLITE_ARCHITECTURE})
-set(CARGO ${toolchains}/conda/bin/cargo CACHE FILEPATH "")
 set(RQLITE_RUST_TARGET ${CMAKE_SYSTEM_PROCESSOR}-unknown-linux-gnu)
 
-# The GCC of Debian 12, whose C++ library is used.
-set(CMAKE_C_COMPILER /usr/bin/${CMAKE_LIBRARY_ARCHITECTURE}-gcc-12)
-set(CMAKE_CXX_COMPILER /usr/bin/${CMAKE_LIBRARY_ARCHITECTURE}-g++-12)
+set(target ${CMAKE_SYSTEM_PROCESSOR}-conda-linux-gnu)
+set(CMAKE_C_COMPILER ${RQLITE_TOOLCHAIN}/conda/bin/${target}-gcc)
+set(CMAKE_CXX_COMPILER ${RQLITE_TOOLCHAIN}/conda/bin/${target}-g++)
 set(CMAKE_SYSROOT ${RQLITE_TOOLCHAIN}/debian)
 
-# A cross compiler looks into its own C library first, in spite of --sysroot.
-execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=include
-  OUTPUT_VARIABLE own_headers OUTPUT_STRIP_TRAILING_WHITESPACE)
-set(headers ${CMAKE_SYSROOT}/usr/include)
-set(c_headers "-isystem ${own_headers} -isystem ${headers}/${CMAKE_LIBRARY_ARCHITECTURE} -isystem ${headers}")
-set(CMAKE_C_FLAGS_INIT "-nostdinc ${c_headers}")
-set(CMAKE_CXX_FLAGS_INIT
-  "-nostdinc -isystem ${headers}/c++/12 -isystem ${headers}/${CMAKE_LIBRARY_ARCHITECTURE}/c++/12 ${c_headers}")
+# This GCC may not know Debian's folders for one processor. Those for the linker come last, so that a program
+# can name another glibc before them.
+set(libraries ${CMAKE_SYSROOT}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
+foreach(language C CXX)
+  set(CMAKE_${language}_FLAGS_INIT "-idirafter ${CMAKE_SYSROOT}/usr/include/${CMAKE_LIBRARY_ARCHITECTURE}")
+  set(CMAKE_${language}_STANDARD_LIBRARIES_INIT "-B${libraries} -L${libraries} -Wl,-rpath-link,${libraries}")
+endforeach()
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)

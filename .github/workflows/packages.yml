@@ -20,14 +20,18 @@ jobs:
       run:
         shell: bash
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates systemd
+      - run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates curl systemd
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # packaging/toolchain fetches Rust and glibc with it.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
           generate-run-shell: false
+      - uses: dtolnay/rust-toolchain@master
+        with:
+          toolchain: "1.100"
+          targets: aarch64-unknown-linux-gnu
+      - run: scripts/install-toolchain python
       - if: github.ref_type != 'tag'
         run: scripts/package amd64 deb archive
       - if: github.ref_type == 'tag'

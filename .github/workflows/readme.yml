@@ -15,6 +15,11 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" scripts/install-toolchain python
       - run: |
           scripts/run &
           until curl -fs localhost:4001/readyz; do kill -0 $!; sleep 5; done

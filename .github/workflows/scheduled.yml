@@ -32,6 +32,11 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+          generate-run-shell: false
+      - run: scripts/install-toolchain python go node
       - run: scripts/setup ci
 
       - if: matrix.test == 'slow'

@@ -1,8 +1,9 @@
 # The libraries that packaging/static-libraries builds. SOURCES is the folder with their sources.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(static_libraries LANGUAGES C CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-O2 -g1 -DNDEBUG -ffile-prefix-map=${SOURCES}/=)
 
@@ -28,4 +29,5 @@ set(CURL_CA_BUNDLE none CACHE STRING "")
 set(CURL_CA_PATH none CACHE STRING "")
 # curl would find this out by running a program, and otherwise use select(), which fails with many files.
 set(HAVE_POLL_FINE ON CACHE BOOL "")
+set(CMAKE_POLICY_VERSION_MINIMUM 3.10)  # this curl names a CMake that is no longer supported
 add_subdirectory(${SOURCES}/curl curl)

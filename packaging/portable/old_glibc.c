@@ -3,7 +3,6 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
-#include <link.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <resolv.h>
@@ -13,17 +12,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#undef p_type  // a function in <resolv.h>, and a member in <link.h>
-
 static __typeof__(pthread_cond_clockwait) *system_clockwait;
 static __typeof__(mallinfo2) *system_mallinfo2;
-static __typeof__(_dl_find_object) *system_find_object;
 
 // Before the constructors of C++, which could start threads.
 __attribute__((constructor(101))) static void find_system_functions(void) {
   *(void **)&system_clockwait = dlsym(RTLD_NEXT, "pthread_cond_clockwait");
   *(void **)&system_mallinfo2 = dlsym(RTLD_NEXT, "mallinfo2");
-  *(void **)&system_find_object = dlsym(RTLD_NEXT, "_dl_find_object");
 }
 
 // Zero is always safe: the C++ library then counts references atomically.
@@ -74,36 +69,6 @@ int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *mutex, cl
     __atomic_fetch_or((unsigned *)condition + kWaitersWord, kMonotonicBit, __ATOMIC_RELAXED);
   }
   return pthread_cond_timedwait(condition, mutex, deadline);
-}
-
-struct search {
-  uintptr_t address;
-  struct dl_find_object *result;
-};
-
-static int look_into(struct dl_phdr_info *object, size_t size, void *argument) {
-  (void)size;
-  const struct search *search = argument;
-  struct dl_find_object found = {0};
-  for (int i = 0; i < object->dlpi_phnum; i++) {
-    const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
-    const uintptr_t start = object->dlpi_addr + segment->p_vaddr;
-    if (segment->p_type == PT_GNU_EH_FRAME) found.dlfo_eh_frame = (void *)start;
-    if (segment->p_type == PT_LOAD && search->address - start < segment->p_memsz) {
-      found.dlfo_map_start = (void *)start;
-      found.dlfo_map_end = (void *)(start + segment->p_memsz);
-    }
-  }
-  if (found.dlfo_map_end == NULL) return 0;
-  *search->result = found;
-  return 1;
-}
-
-// Exceptions find the tables of a function with it.
-int _dl_find_object(void *address, struct dl_find_object *result) {
-  if (system_find_object != NULL) return system_find_object(address, result);
-  struct search search = {(uintptr_t)address, result};
-  return dl_iterate_phdr(look_into, &search) == 1 ? 0 : -1;
 }
 
 // Before glibc 2.34, these two had other names.

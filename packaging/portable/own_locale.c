@@ -28,7 +28,7 @@ static bool write_locale(const char *path) {
 // Programs that the shell starts must find LOCPATH as it was.
 static bool load_locale(const char *folder) {
   const char *value = getenv("LOCPATH");
-  char *before = value == NULL ? NULL : strdup(value);
+  char *before = value == NULL ? nullptr : strdup(value);
   const bool is_loaded = setenv("LOCPATH", folder, 1) == 0 && setlocale(LC_CTYPE, "C.UTF-8") != NULL;
   if (before == NULL) {
     unsetenv("LOCPATH");

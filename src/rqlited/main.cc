@@ -129,7 +129,7 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
       "rqlited starting, version {}, SQLite {}, commit {}, compiler (toolchain) {}, "
       "compiler (command) {}",
       kVersion, sqlite::library_version(), kCommit, compiler(), compiler());
-  log("rqlited", "c++20, target architecture is {}, operating system target is linux",
+  log("rqlited", "c++23, target architecture is {}, operating system target is linux",
       architecture());
   log("rqlited", "this is rqlite++ {}", kRelease);
   log("rqlited", "launch command: {}", fmt::join(arguments, " "));

@@ -213,7 +213,7 @@ void ProcessStatus::add_to(JsonTree& tree) const {
   runtime["GOMAXPROCS"] = std::thread::hardware_concurrency();
   runtime["num_cpu"] = std::thread::hardware_concurrency();
   runtime["num_goroutine"] = threads();
-  runtime["version"] = "c++20";
+  runtime["version"] = "c++23";
   runtime["kubernetes_hint"] = std::getenv("KUBERNETES_SERVICE_HOST") != nullptr;
 }
 

@@ -20,7 +20,7 @@ std::string compiler() {
 }
 
 std::string version_text() {
-  return fmt::format("rqlited {} linux {} c++20 sqlite{} (commit {}, compiler {})\nrqlite++ {}",
+  return fmt::format("rqlited {} linux {} c++23 sqlite{} (commit {}, compiler {})\nrqlite++ {}",
                      kVersion, architecture(), sqlite::library_version(), kCommit, compiler(),
                      kRelease);
 }

@@ -7,11 +7,9 @@ from pathlib import Path
 
 from tree import ROOT
 
-# Some of what Ubuntu 24.04 offers.
 OFFERS = {"libboost1.74-dev": "1.74.0+ds1-23.1ubuntu3", "libboost1.83-dev": "1.83.0-2.1ubuntu3",
-          "clang-18": "1:18.1.3-1ubuntu1", "clang-19": "1:19.1.1-1ubuntu1", "clang-20": "1:20.1.2-0ubuntu1",
-          "cargo": "1.75.0+dfsg0ubuntu1-0ubuntu7", "cargo-1.85": "1.85.1+dfsg0ubuntu2",
-          "g++": "4:13.2.0-7ubuntu1", "ccache": "(none)"}
+          "clang-19": "1:19.1.7-3", "clang-22": "1:22.1.8-1", "clang-23": "1:23.1.0-1",
+          "ninja-build": "1.11.1-2", "ccache": "(none)"}
 FAKE_CARGO = '[ "$1" != --version ] || echo cargo 99.0.0'
 APT_CACHE = '[ "$1" = pkgnames ] && exec cut -d " " -f 1 offers\nshift\nfor name; do\n' \
             'awk -v n="$name" \'$1 == n { print n ":\\n  Candidate: " $2 }\' offers\ndone'
@@ -38,7 +36,8 @@ def setup_with(folder, apt_get, profile="unit"):
 def path_without(folder, *prefixes):
     """This machine's programs, except for those with such names, and a cargo that fetches nothing."""
     write_tools(folder, {"cargo": FAKE_CARGO})
-    for program in [*Path("/usr/bin").iterdir(), Path(shutil.which("cmake"))]:
+    for program in [*(Path(shutil.which(name)) for name in ("cmake", "gcc", "g++")),
+                    *Path("/usr/bin").iterdir()]:
         if not program.name.startswith(prefixes) and not os.path.lexists(folder / program.name):
             (folder / program.name).symlink_to(program)
     return str(folder)
@@ -60,7 +59,7 @@ def test_setup_does_not_wait_after_another_error(tmp_path):
 
 
 def test_setup_chooses_the_oldest_offer_that_is_new_enough(tmp_path):
-    assert "installing g++ libboost1.83-dev clang-19\n" in setup_with(tmp_path, "", "quick").stdout
+    assert "installing ninja-build libboost1.83-dev clang-22\n" in setup_with(tmp_path, "", "quick").stdout
 
 
 def test_setup_goes_on_without_apt_and_clang(tmp_path):
@@ -74,3 +73,13 @@ def test_setup_names_all_that_is_missing_at_once(tmp_path):
     for text in ("  patch\n", "the library libzstd 1.5,", "the library libedit 3.1,"):
         assert text in done.stderr
     assert "Boost" not in done.stderr
+
+
+def test_setup_names_a_toolchain_that_is_too_old(tmp_path):
+    write_tools(tmp_path, {"g++": "echo 12", "gcc": "echo 12"})
+    path = path_without(tmp_path, "apt", "dpkg", "gcc-", "g++-")
+    write_tools(tmp_path, {"cargo": "echo cargo 1.99.0"})
+    done = run_setup(path)
+    assert done.returncode == 1
+    for text in ("  GCC 16, for C and C++\n", "  Rust 1.100, with cargo\n", "scripts/install-toolchain"):
+        assert text in done.stderr

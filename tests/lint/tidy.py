@@ -1,4 +1,4 @@
-"""Usage: python3 tests/lint/tidy.py [file...]
+"""Usage: scripts/python tests/lint/tidy.py [file...]
 
 Runs clang-tidy on the named C and C++ files, or on all that scripts/new-files prints. Parsing the headers
 takes most of the time, so files that the build compiles together are checked together. A group that has
@@ -86,7 +86,7 @@ def groups_for(wanted: set[Path]) -> list[Group]:
         group.checked = wanted & with_includes(group.sources)
     # A file that no target compiles, such as a library that a test builds.
     for file in sorted(unreached):
-        standard = ["-xc++", "-std=c++20"] if file.suffix != ".c" else []
+        standard = ["-xc++", "-std=c++23"] if file.suffix != ".c" else ["-std=gnu23"]
         groups.append(Group([*standard, *(f"-I{folder}" for folder in INCLUDE_PATH)], [file], {file}))
     return [group for group in groups if group.sources]
 

@@ -2,6 +2,7 @@
 
 Arguments: the build context, a bare Debian, its version, and the variables of the environment.
 A stage or a container is a copy of a folder, and a container also has its own host name and network.
+The folder `tools` beside the bare Debian stands in for the image of micromamba.
 """
 
 import json
@@ -41,6 +42,8 @@ def build():
         if instruction == "FROM":
             assert words[0] == f"debian:{VERSION}-slim"
             root = stages[words[-1]] = copy_of(BARE, f"stage{len(stages)}")
+        elif instruction == "COPY" and words[0].startswith("--from=mambaorg/"):
+            run("cp", "-a", f"{WORK}/tools/.", f"{root}/usr/local")
         elif instruction == "COPY":
             source = stages[words[0].removeprefix("--from=")] if len(words) == 3 else CONTEXT
             run("cp", "-a", f"{source}/{words[-2]}/.", f"{root}/{words[-1]}")

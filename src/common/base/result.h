@@ -9,8 +9,8 @@
 
 namespace rqlite {
 
-// A value, or the Status that says why there is none. Has the interface of std::expected, which can
-// replace it.
+// A value, or the Status that says why there is none. Unlike std::expected, it converts from its
+// error, and ends the process when a caller takes a value that is not there.
 template <typename T>
 class [[nodiscard]] Result {
  public:

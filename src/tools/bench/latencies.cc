@@ -7,7 +7,7 @@ namespace rqlite::bench {
 
 std::size_t Latencies::bucket_of(Nanos time) {
   const auto nanos = static_cast<std::uint64_t>(time.count());
-  const int shift = std::max(0, static_cast<int>(std::bit_width(nanos)) - kPrecisionBits - 1);
+  const int shift = std::max(0, std::bit_width(nanos) - kPrecisionBits - 1);
   return (static_cast<std::size_t>(shift) << kPrecisionBits) + (nanos >> shift);
 }
 

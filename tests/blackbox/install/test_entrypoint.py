@@ -142,7 +142,7 @@ def test_image_from_source_has_the_paths_of_the_packaged_image(tmp_path):
     shutil.copytree(ROOT / "packaging/image", tmp_path / "packaging/image")
     tools = tmp_path / "scripts"
     tools.mkdir()
-    for name in "setup", "build", "objdump", "dpkg-query", "cmake":
+    for name in "apt-get", "install-toolchain", "setup", "build", "objdump", "dpkg-query", "cmake":
         script = 'mkdir -p "$4/bin"; touch "$4/bin/rqlited" "$4/bin/rqbench"' if name == "cmake" else "echo x"
         (tools / name).write_text(f"#!/bin/sh\n{script}\n")
         (tools / name).chmod(0o755)

@@ -4,7 +4,6 @@ close it, no write is lost or doubled."""
 import os
 import shutil
 import subprocess
-import sys
 
 import pytest
 
@@ -28,7 +27,8 @@ class OtherProgram:
     """Holds the database of a node open with the system's SQLite until close()."""
 
     def __init__(self, node, **identity):
-        self.process = subprocess.Popen([sys.executable, "-c", PROGRAM, node.data / "db.sqlite"],
+        # The system's Python, which every user may run.
+        self.process = subprocess.Popen(["/usr/bin/python3", "-c", PROGRAM, node.data / "db.sqlite"],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, **identity)
 
     def run(self, sql):

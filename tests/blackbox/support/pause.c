@@ -16,5 +16,5 @@ int sqlite3_extension_init(sqlite3* database, char** error, const sqlite3_api_ro
   (void)error;
   SQLITE_EXTENSION_INIT2(api);
   return sqlite3_create_function(database, "wait_while_exists", 1, SQLITE_UTF8, NULL,
-                                 wait_while_exists, NULL, NULL);
+                                 wait_while_exists, nullptr, nullptr);
 }

@@ -31,7 +31,7 @@ static __thread unsigned seed;
 __attribute__((constructor)) static void read_environment(void) {
   const char* milliseconds = getenv("PREEMPT_MS");
   if (milliseconds == NULL || strstr(program_invocation_short_name, "rqlited") == NULL) return;
-  sleep_nanos = strtol(milliseconds, NULL, 10) * (kSecond / 1000);
+  sleep_nanos = strtol(milliseconds, nullptr, 10) * (kSecond / 1000);
 }
 
 static void maybe_sleep(void) {
@@ -46,7 +46,7 @@ static void maybe_sleep(void) {
   if (saved_nanos < sleep_nanos || rand_r(&seed) % 100 >= kPercent) return;
   saved_nanos -= sleep_nanos;
   const int error = errno;
-  nanosleep(&(struct timespec){sleep_nanos / kSecond, sleep_nanos % kSecond}, NULL);
+  nanosleep(&(struct timespec){sleep_nanos / kSecond, sleep_nanos % kSecond}, nullptr);
   errno = error;
 }
 

@@ -60,13 +60,22 @@ TEST(BcryptTest, DistinguishesHashFromPlainPassword) {
   const std::string rest = std::string(kOfSecret).substr(6);
   EXPECT_EQ(bcrypt_cost("$2b$12" + rest), 12);
   for (const std::string& text : {
-           ""s, "secret"s, "$2b$"s, "$2b$04$"s, std::string(60, 'x'),
+           ""s,
+           "secret"s,
+           "$2b$"s,
+           "$2b$04$"s,
+           std::string(60, 'x'),
            kOfSecret + "x"s,                      // too long
            std::string(kOfSecret).substr(0, 59),  // too short
            "$2x$04" + rest,                       // of a broken version
-           "$2$004" + rest, "$1b$04" + rest, "$2b$4." + rest,
+           "$2$004" + rest,
+           "$1b$04" + rest,
+           "$2b$4." + rest,
            "$2b$03" + rest,  // out of bounds
-           "$2b$00" + rest, "$2b$17" + rest, "$2b$31" + rest, "$2b$99" + rest,
+           "$2b$00" + rest,
+           "$2b$17" + rest,
+           "$2b$31" + rest,
+           "$2b$99" + rest,
            "$2b$04$CCCCCCCCCCCCCCCCCCCCC.4K7lyz.nKATbsiu:RcZjqWyDNnj87qG"s,  // no such letter
        }) {
     EXPECT_EQ(bcrypt_cost(text), 0) << text;

@@ -265,7 +265,7 @@ TEST_P(DiskBudgetTest, RandomChangesOfNewRowsFitIntoTheirCount) {
       const std::string some = fmt::format("k % 8 < {}", 1 + random.below(7));
       sql.push_back(
           kind == 0   ? fmt::format("INSERT INTO u(b) SELECT zeroblob(iif(i % 2, {}, {})) FROM n "
-                                      "LIMIT 400",
+                                    "LIMIT 400",
                                     size(), size())
           : kind == 1 ? "DELETE FROM u WHERE " + some
                       : fmt::format("UPDATE u SET b = zeroblob({}) WHERE {}", size(), some));

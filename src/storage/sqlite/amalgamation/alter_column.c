@@ -58,12 +58,12 @@ static Table *table_of(sqlite3 *db, const struct ColumnChange *change) {
 
 static const char *collation_of(Column *column) {
   const char *name = sqlite3ColumnColl(column);
-  return name != 0 ? name : sqlite3StrBINARY;
+  return name != nullptr ? name : sqlite3StrBINARY;
 }
 
 // Makes the function `call` fail. Takes ownership of `text`, which is null if there was no memory for it.
 static void fail_call(sqlite3_context *call, int code, char *text) {
-  if (text == 0 || code == SQLITE_NOMEM) {
+  if (text == nullptr || code == SQLITE_NOMEM) {
     sqlite3_result_error_nomem(call);
   } else {
     sqlite3_result_error(call, text, -1);
@@ -80,7 +80,7 @@ static void refuse_change(sqlite3_context *call, const Table *table, int column,
 // Finalizes `statement`, and passes its error on to `call`. Returns whether it succeeded.
 static int finalize_for(sqlite3_context *call, sqlite3_stmt *statement) {
   sqlite3 *db = sqlite3_context_db_handle(call);
-  if (statement != 0 && sqlite3_finalize(statement) == SQLITE_OK) return 1;
+  if (statement != nullptr && sqlite3_finalize(statement) == SQLITE_OK) return 1;
   fail_call(call, sqlite3_extended_errcode(db), sqlite3_mprintf("%s", sqlite3_errmsg(db)));
   return 0;
 }
@@ -157,7 +157,7 @@ static const char *end_of_primary_key(const char *text) {
 static struct ColumnText read_column(const char *text) {
   int kind = 0;
   struct ColumnText column = {.name = next_word(text, &kind)};
-  struct TextSpan constraint_name = {0};  // with the keyword
+  struct TextSpan constraint_name = {nullptr};  // with the keyword
   column.rest = (struct TextSpan){column.name.end, column.name.end};
   while (1) {
     struct TextSpan term = next_term(column.rest.end, &kind);
@@ -198,21 +198,21 @@ static const char *replace_definition(struct ColumnChange *change, const char *s
 
   if (new.is_unique && !old.is_unique) return "UNIQUE cannot be added; use CREATE UNIQUE INDEX";
   if (old.is_unique && !new.is_unique) return "UNIQUE cannot be removed; repeat it in the new definition";
-  if (new.primary_key.begin != 0 && old.primary_key.begin == 0) return "PRIMARY KEY cannot be added";
+  if (new.primary_key.begin != nullptr && old.primary_key.begin == nullptr) return "PRIMARY KEY cannot be added";
   if (!has_same_words(old.generator, new.generator)) {
     return "the expression of a generated column cannot be added, changed or removed";
   }
 
-  sqlite3_str *text = sqlite3_str_new(0);
+  sqlite3_str *text = sqlite3_str_new(nullptr);
   sqlite3_str_append(text, sql, (int)(old.name.end - sql));
   if (length_of(new.rest) > 0) sqlite3_str_appendf(text, " %.*s", length_of(new.rest), new.rest.begin);
   // drizzle-kit never repeats this clause.
-  if (old.primary_key.begin != 0 && new.primary_key.begin == 0) {
+  if (old.primary_key.begin != nullptr && new.primary_key.begin == nullptr) {
     sqlite3_str_appendf(text, " %.*s", length_of(old.primary_key), old.primary_key.begin);
   }
   sqlite3_str_appendall(text, old.rest.end);
   change->create_sql = sqlite3_str_finish(text);
-  return 0;
+  return nullptr;
 }
 
 // Returns why the rows of `old` cannot be read as those of `new`, or null.
@@ -225,7 +225,7 @@ static const char *layout_difference(const Table *old, const Table *new, int col
   if (((old->aCol[column].colFlags ^ new->aCol[column].colFlags) & COLFLAG_GENERATED) != 0) {
     return "a generated column cannot change between VIRTUAL and STORED";
   }
-  return 0;
+  return nullptr;
 }
 
 // Parses the new text without changing the schema. Returns false if `call` has failed.
@@ -235,15 +235,15 @@ static int check_new_text(sqlite3_context *call, const struct ColumnChange *chan
   const char *schema = db->aDb[change->schema].zDbSName;
   // The statement itself has been authorized.
   const sqlite3_xauth authorizer = db->xAuth;
-  db->xAuth = 0;
+  db->xAuth = nullptr;
   const int code = renameParseSql(&parse, schema, db, change->create_sql, change->schema == 1);
   db->xAuth = authorizer;
   const char *why = code == SQLITE_OK ? layout_difference(table, parse.pNewTable, change->column) : parse.zErrMsg;
-  if (db->mallocFailed || (code != SQLITE_OK && why == 0)) {
+  if (db->mallocFailed || (code != SQLITE_OK && why == nullptr)) {
     fail_call(call, db->mallocFailed ? SQLITE_NOMEM : code, sqlite3_mprintf("%s", sqlite3ErrStr(code)));
   } else if (parse.rc == SQLITE_INTERRUPT) {
     sqlite3_result_error_code(call, SQLITE_INTERRUPT);
-  } else if (why != 0) {
+  } else if (why != nullptr) {
     refuse_change(call, table, change->column, why);
   }
   renameParseCleanup(&parse);
@@ -253,11 +253,11 @@ static int check_new_text(sqlite3_context *call, const struct ColumnChange *chan
 // Describes the indexes of the table's PRIMARY KEY and UNIQUE constraints. SQLite finds their B-trees by their
 // numbers, and gives two constraints one index if their collations are equal. Null if there is no memory.
 static char *keys_of(const Table *table) {
-  sqlite3_str *text = sqlite3_str_new(0);
+  sqlite3_str *text = sqlite3_str_new(nullptr);
   sqlite3_str_appendall(text, "keys");
   for (int number = 1, found = 1; found; number++) {
     found = 0;
-    for (const Index *index = table->pIndex; index != 0; index = index->pNext) {
+    for (const Index *index = table->pIndex; index != nullptr; index = index->pNext) {
       if (index->idxType == SQLITE_IDXTYPE_APPDEF || sqlite3Atoi(strrchr(index->zName, '_') + 1) != number) continue;
       found = 1;
       sqlite3_str_appendf(text, ";%d", index->idxType);
@@ -276,21 +276,21 @@ static int make_new_text(sqlite3_context *call, struct ColumnChange *change, con
   char *query = sqlite3_mprintf("SELECT sql FROM \"%w\"." LEGACY_SCHEMA_TABLE
                                 " WHERE type='table' AND tbl_name=%Q COLLATE nocase",
                                 db->aDb[change->schema].zDbSName, table->zName);
-  if (query == 0) {
+  if (query == nullptr) {
     sqlite3_result_error_nomem(call);
     return 0;
   }
-  sqlite3_stmt *statement = 0;
-  const char *why = 0;
-  if (sqlite3_prepare_v2(db, query, -1, &statement, 0) == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW) {
+  sqlite3_stmt *statement = nullptr;
+  const char *why = nullptr;
+  if (sqlite3_prepare_v2(db, query, -1, &statement, nullptr) == SQLITE_OK && sqlite3_step(statement) == SQLITE_ROW) {
     const char *sql = (const char *)sqlite3_column_text(statement, 0);
-    if (sql != 0) why = replace_definition(change, sql, definition);
+    if (sql != nullptr) why = replace_definition(change, sql, definition);
   }
   sqlite3_free(query);
   if (!finalize_for(call, statement)) return 0;
-  if (why != 0) {
+  if (why != nullptr) {
     refuse_change(call, table, change->column, why);
-  } else if (change->create_sql == 0) {
+  } else if (change->create_sql == nullptr) {
     sqlite3_result_error_nomem(call);
   }
   return call->isError == 0;
@@ -301,13 +301,13 @@ static void plan_change(sqlite3_context *call, int count, sqlite3_value **argume
   UNUSED_PARAMETER(count);
   sqlite3 *db = sqlite3_context_db_handle(call);
   struct ColumnChange *change = sqlite3MallocZero(sizeof *change);
-  if (change == 0) return sqlite3_result_error_nomem(call);
+  if (change == nullptr) return sqlite3_result_error_nomem(call);
   const char *name = (const char *)sqlite3_value_text(arguments[1]);
   const char *definition = (const char *)sqlite3_value_text(arguments[3]);
   change->schema = sqlite3_value_int(arguments[0]);
-  change->table = name != 0 ? sqlite3_mprintf("%s", name) : 0;
+  change->table = name != nullptr ? sqlite3_mprintf("%s", name) : nullptr;
   change->column = sqlite3_value_int(arguments[2]);
-  if (change->table == 0 || definition == 0) {
+  if (change->table == nullptr || definition == nullptr) {
     free_change(change);
     return sqlite3_result_error_nomem(call);
   }
@@ -318,7 +318,7 @@ static void plan_change(sqlite3_context *call, int count, sqlite3_value **argume
   change->old_collation = sqlite3_mprintf("%s", collation_of(column));
   change->old_keys = keys_of(table);
   sqlite3ValueFromExpr(db, sqlite3ColumnExpr(table, column), ENC(db), column->affinity, &change->old_default);
-  if (change->old_collation == 0 || change->old_keys == 0 || db->mallocFailed) {
+  if (change->old_collation == nullptr || change->old_keys == nullptr || db->mallocFailed) {
     sqlite3_result_error_nomem(call);
   } else if (make_new_text(call, change, table, definition) && check_new_text(call, change, table)) {
     return sqlite3_result_pointer(call, change, kColumnChange, free_change);
@@ -347,7 +347,7 @@ static int converts_back(const Mem *converted, char first, char second, const Me
   sqlite3VdbeMemCopy(&back, converted);
   store_as(&back, first);
   store_as(&back, second);
-  const int is_equal = sqlite3MemCompare(&back, original, 0) == 0;
+  const int is_equal = sqlite3MemCompare(&back, original, nullptr) == 0;
   sqlite3VdbeMemRelease(&back);
   return is_equal;
 }
@@ -355,7 +355,7 @@ static int converts_back(const Mem *converted, char first, char second, const Me
 static int is_lossless(Mem *original, Mem *converted) {
   const int was_text = sqlite3_value_type(original) == SQLITE_TEXT;
   const int is_text = sqlite3_value_type(converted) == SQLITE_TEXT;
-  if (was_text == is_text) return sqlite3MemCompare(original, converted, 0) == 0;
+  if (was_text == is_text) return sqlite3MemCompare(original, converted, nullptr) == 0;
   if (is_text) return converts_back(converted, SQLITE_AFF_BLOB, SQLITE_AFF_NUMERIC, original);
   // Both '2' and '2.0' are ways in which SQLite writes that number.
   return converts_back(converted, SQLITE_AFF_NUMERIC, SQLITE_AFF_TEXT, original) ||
@@ -397,7 +397,7 @@ static int new_registers(Parse *parse, int count) {
 // Reads a field of the current record. Takes ownership of `absent`, the value if the record is shorter, or null.
 static void code_field(Vdbe *program, int field, sqlite3_value *absent, int target) {
   sqlite3VdbeAddOp3(program, OP_Column, 0, field, target);
-  if (absent != 0) sqlite3VdbeAppendP4(program, absent, P4_MEM);
+  if (absent != nullptr) sqlite3VdbeAppendP4(program, absent, P4_MEM);
 }
 
 // Jumps to `label` unless the current record ends before `field`.
@@ -405,8 +405,8 @@ static void code_skip_unless_absent(Parse *parse, int field, int label) {
   Vdbe *program = parse->pVdbe;
   const int value = new_registers(parse, 1);
   sqlite3_value *marker = sqlite3ValueNew(parse->db);
-  if (marker != 0) sqlite3VdbeMemSetInt64(marker, 1);
-  code_field(program, field, 0, value);
+  if (marker != nullptr) sqlite3VdbeMemSetInt64(marker, 1);
+  code_field(program, field, nullptr, value);
   sqlite3VdbeAddOp2(program, OP_NotNull, value, label);
   code_field(program, field, marker, value);
   sqlite3VdbeAddOp2(program, OP_IsNull, value, label);
@@ -431,10 +431,10 @@ static void code_conversion(Parse *parse, const struct ColumnChange *change, con
 // After a change of the affinity, writes every row with its value converted.
 static void code_rewrite(Parse *parse, struct ColumnChange *change, Table *table) {
   Vdbe *program = parse->pVdbe;
-  Index *key = HasRowid(table) ? 0 : sqlite3PrimaryKeyIndex(table);
+  Index *key = HasRowid(table) ? nullptr : sqlite3PrimaryKeyIndex(table);
   const int converts = table->aCol[change->column].affinity != change->old_affinity;
-  const int field_count = key != 0 ? key->nColumn : table->nNVCol;
-  const int altered = key != 0 ? sqlite3TableColumnToIndex(key, change->column)
+  const int field_count = key != nullptr ? key->nColumn : table->nNVCol;
+  const int altered = key != nullptr ? sqlite3TableColumnToIndex(key, change->column)
                                : sqlite3TableColumnToStorage(table, (i16)change->column);
   const int fields = new_registers(parse, field_count);
   const int record = new_registers(parse, 1);
@@ -443,18 +443,18 @@ static void code_rewrite(Parse *parse, struct ColumnChange *change, Table *table
   const int rewind = sqlite3VdbeAddOp1(program, OP_Rewind, 0);
   if (!converts) code_skip_unless_absent(parse, altered, next_row);
   for (int i = 0; i < field_count; i++) {
-    sqlite3_value *absent = 0;
+    sqlite3_value *absent = nullptr;
     if (i == altered) {
       SWAP(sqlite3_value *, absent, change->old_default);
     } else {
-      Column *other = &table->aCol[key != 0 ? key->aiColumn[i] : sqlite3StorageColumnToTable(table, (i16)i)];
+      Column *other = &table->aCol[key != nullptr ? key->aiColumn[i] : sqlite3StorageColumnToTable(table, (i16)i)];
       sqlite3ValueFromExpr(parse->db, sqlite3ColumnExpr(table, other), ENC(parse->db), other->affinity, &absent);
     }
     code_field(program, i, absent, fields + i);
   }
   if (converts) code_conversion(parse, change, table, fields + altered);
   sqlite3VdbeAddOp3(program, OP_MakeRecord, fields, field_count, record);
-  if (key != 0) {
+  if (key != nullptr) {
     sqlite3VdbeAddOp4Int(program, OP_IdxInsert, 0, record, fields, key->nKeyCol);
   } else {
     const int rowid = new_registers(parse, 1);
@@ -510,7 +510,7 @@ static void code_constraints(Parse *parse, const struct ColumnChange *change, Ta
     sqlite3MayAbort(parse);
     sqlite3VdbeAddOp4(program, OP_TypeCheck, value, 1, 2 + change->column, (const char *)table, P4_TABLE);
   }
-  for (int i = 0; table->pCheck != 0 && i < table->pCheck->nExpr; i++) {
+  for (int i = 0; table->pCheck != nullptr && i < table->pCheck->nExpr; i++) {
     const struct ExprList_item *check = &table->pCheck->a[i];
     const int is_new = i >= change->first_check && i < change->first_check + change->check_count;
     if (!is_new && !(compares_differently(change, table) && uses_column(check->pExpr, change->column))) continue;
@@ -531,14 +531,14 @@ static void code_adaptation(Parse *parse, struct ColumnChange *change, Table *ta
   Column *column = &table->aCol[change->column];
   Vdbe *program = sqlite3GetVdbe(parse);
   // Reading the schema accepts a collation that does not exist.
-  if (program == 0 || sqlite3LocateCollSeq(parse, collation_of(column)) == 0) return;
+  if (program == nullptr || sqlite3LocateCollSeq(parse, collation_of(column)) == nullptr) return;
   sqlite3BeginWriteOperation(parse, 1, change->schema);
   sqlite3OpenTable(parse, parse->nTab++, change->schema, table, OP_OpenWrite);
   if ((column->colFlags & COLFLAG_GENERATED) == 0) code_rewrite(parse, change, table);
   code_constraints(parse, change, table);
   sqlite3VdbeAddOp1(program, OP_Close, 0);
   if (!compares_differently(change, table)) return;
-  for (Index *index = table->pIndex; index != 0; index = index->pNext) {
+  for (Index *index = table->pIndex; index != nullptr; index = index->pNext) {
     if (index_uses_column(index, change->column)) sqlite3RefillIndex(parse, index, -1);
   }
 }
@@ -557,7 +557,7 @@ static void run_adaptation(sqlite3_context *call, struct ColumnChange *change, T
   } else if (parse.rc == SQLITE_INTERRUPT) {
     sqlite3_result_error_code(call, SQLITE_INTERRUPT);
   } else if (parse.rc != SQLITE_DONE) {
-    refuse_change(call, table, change->column, parse.zErrMsg != 0 ? parse.zErrMsg : sqlite3ErrStr(parse.rc));
+    refuse_change(call, table, change->column, parse.zErrMsg != nullptr ? parse.zErrMsg : sqlite3ErrStr(parse.rc));
   }
   sqlite3DbFree(db, parse.zErrMsg);
   sqlite3ParseObjectReset(&parse);
@@ -565,7 +565,7 @@ static void run_adaptation(sqlite3_context *call, struct ColumnChange *change, T
     program->usesStmtJournal = 1;  // also without a constraint, as at all released levels
     sqlite3_step((sqlite3_stmt *)program);
     finalize_for(call, (sqlite3_stmt *)program);
-  } else if (program != 0) {
+  } else if (program != nullptr) {
     sqlite3VdbeFinalize(program);
   }
 }
@@ -579,7 +579,7 @@ static const char *obstacle_to(const struct ColumnChange *change, Table *table, 
     return "the key of a WITHOUT ROWID table cannot change its affinity or collation";
   }
   if (strcmp(keys, change->old_keys) != 0) return "the table's PRIMARY KEY or UNIQUE constraints would change";
-  if (!compares_differently(change, table)) return 0;
+  if (!compares_differently(change, table)) return nullptr;
   if ((column->colFlags & COLFLAG_GENERATED) != 0 && column->affinity != change->old_affinity) {
     return "a generated column cannot change its affinity";
   }
@@ -588,7 +588,7 @@ static const char *obstacle_to(const struct ColumnChange *change, Table *table, 
       return "a generated column uses it, so it cannot change its affinity or collation";
     }
   }
-  return 0;
+  return nullptr;
 }
 
 static void adapt_table(sqlite3_context *call, int count, sqlite3_value **arguments) {
@@ -597,17 +597,17 @@ static void adapt_table(sqlite3_context *call, int count, sqlite3_value **argume
   struct ColumnChange *change = sqlite3_value_pointer(arguments[0], kColumnChange);
   Table *table = table_of(db, change);
   char *keys = keys_of(table);
-  const char *why = keys != 0 ? obstacle_to(change, table, keys) : 0;
-  if (keys == 0) {
+  const char *why = keys != nullptr ? obstacle_to(change, table, keys) : nullptr;
+  if (keys == nullptr) {
     sqlite3_result_error_nomem(call);
-  } else if (why != 0) {
+  } else if (why != nullptr) {
     refuse_change(call, table, change->column, why);
   } else {
     run_adaptation(call, change, table);
   }
   sqlite3_free(keys);
   // The rollback of a single statement would leave the new schema in memory.
-  if (call->isError != 0) sqlite3ResetOneSchema(db, change->schema, 0);
+  if (call->isError != 0) sqlite3ResetOneSchema(db, change->schema, nullptr);
 }
 
 // Parsing.
@@ -645,7 +645,7 @@ static int find_altered_column(Parse *parse, Table *table, const char *definitio
   const Token token = {definition, length_of(next_word(definition, &kind))};
   char *name = sqlite3NameFromToken(parse->db, &token);
   const char *old_name = table->aCol[column].zCnName;
-  if (name != 0 && sqlite3StrICmp(name, old_name) != 0) {
+  if (name != nullptr && sqlite3StrICmp(name, old_name) != 0) {
     sqlite3ErrorMsg(parse, "cannot alter column %s.%s: the name cannot change; use RENAME COLUMN", table->zName,
                     old_name);
   } else if (parse->nVar > 0) {
@@ -663,9 +663,9 @@ static void finish_alter_column(Parse *parse, const char *definition) {
   sqlite3 *db = parse->db;
   if (parse->nErr != 0 || db->mallocFailed) return;
   Table *table = sqlite3LocateTableItem(parse, 0, &parse->pAlteredTable->a[0]);
-  const int column = table != 0 ? find_altered_column(parse, table, definition) : -1;
-  Vdbe *program = column >= 0 ? sqlite3GetVdbe(parse) : 0;
-  if (program == 0) return;
+  const int column = table != nullptr ? find_altered_column(parse, table, definition) : -1;
+  Vdbe *program = column >= 0 ? sqlite3GetVdbe(parse) : nullptr;
+  if (program == nullptr) return;
 
   const int schema = sqlite3SchemaToIndex(db, table->pSchema);
   const int arguments = new_registers(parse, kPlan.nArg);

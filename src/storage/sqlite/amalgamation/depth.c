@@ -43,14 +43,14 @@ static _Thread_local int peak_levels;
 static void reach_levels(int levels) {
   sqlite3 *db = depth.db;
   // Members read the schema at different times. That expands nothing.
-  if (db == 0 || db->init.busy) return;
+  if (db == nullptr || db->init.busy) return;
   peak_levels = MAX(peak_levels, levels);
   if (levels > kRqliteLevelsMax && !db->meter.allows_any_depth) stop_compiling(db, kRqliteCompiledTooDeep);
 }
 
 static struct Depth descend(sqlite3 *db, int levels) {
   const struct Depth outer = depth;
-  if (db != 0) depth.db = db;
+  if (db != nullptr) depth.db = db;
   reach_levels(depth.levels += levels);
   return outer;
 }

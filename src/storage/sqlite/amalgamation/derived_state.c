@@ -53,12 +53,12 @@ static u64 derived_stamp(const sqlite3 *db) {
 static void note_written_table(Parse *parse, const Table *table) {
   if (!hides_history(parse->db) || sqlite3StrICmp(table->zName, "sqlite_stat1") != 0) return;
   Vdbe *program = sqlite3GetVdbe(parse);
-  if (program != 0) sqlite3VdbeAddOp3(program, OP_Expire, 0, 1, kExpiresStatistics);
+  if (program != nullptr) sqlite3VdbeAddOp3(program, OP_Expire, 0, 1, kExpiresStatistics);
 }
 
 // The index of a virtual table only describes its key, and exists only while the table is connected.
 static Index *stored_indexes(const sqlite3 *db, const Table *table) {
-  return IsVirtual(table) && hides_history(db) ? 0 : table->pIndex;
+  return IsVirtual(table) && hides_history(db) ? nullptr : table->pIndex;
 }
 
 // Returns nonzero after an error.
@@ -74,8 +74,8 @@ static int connect_to_drop(Parse *parse, Table *table) {
 // For a table in the schema. Leaves out the modules that a new connection lacks.
 static Module *find_module(sqlite3 *db, const char *name) {
   Module *found = sqlite3HashFind(&db->aModule, name);
-  if (found == 0 || !hides_history(db)) return found;
-  return found->pModule == &pragmaVtabModule || found->pModule == &jsonEachModule ? 0 : found;
+  if (found == nullptr || !hides_history(db)) return found;
+  return found->pModule == &pragmaVtabModule || found->pModule == &jsonEachModule ? nullptr : found;
 }
 
 // Such a table may have changes in memory. It is connected on every member, because the request has used it.
@@ -90,8 +90,8 @@ static int is_in_transaction(sqlite3 *db, Table *table) {
 static void disconnect(sqlite3 *db, Table *table) {
   sqlite3VtabDisconnect(db, table);
   sqlite3DeleteColumnNames(db, table);
-  if (table->pIndex != 0) sqlite3FreeIndex(db, table->pIndex);
-  table->pIndex = 0;
+  if (table->pIndex != nullptr) sqlite3FreeIndex(db, table->pIndex);
+  table->pIndex = nullptr;
   table->tabFlags &= ~(u32)(TF_WithoutRowid | TF_NoVisibleRowid | TF_HasHidden | TF_OOOHidden);
 }
 
@@ -99,7 +99,7 @@ static void disconnect(sqlite3 *db, Table *table) {
 void rqlite_forget_outdated_state(sqlite3 *db) {
   struct DerivedState *state = &db->derived;
   // A hook prepares inside of another statement. SQLite hides the list of tables while they commit.
-  if (db->nVdbeExec > 0 || db->pParse != 0 || (db->nVTrans > 0 && db->aVTrans == 0)) return;
+  if (db->nVdbeExec > 0 || db->pParse != nullptr || (db->nVTrans > 0 && db->aVTrans == nullptr)) return;
   if (state->settings != settings_of(db) && hides_history(db)) state->is_outdated = 1;
   state->settings = settings_of(db);
   if (!state->is_outdated && !(state->is_outdated_in_transaction && db->nVTrans == 0)) return;
@@ -110,7 +110,7 @@ void rqlite_forget_outdated_state(sqlite3 *db) {
   sqlite3BtreeEnterAll(db);
   for (int i = 0; i < db->nDb; i++) {
     sqliteViewResetAll(db, i);
-    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
+    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != nullptr; each = sqliteHashNext(each)) {
       Table *table = sqliteHashData(each);
       if (IsVirtual(table) && !is_in_transaction(db, table)) disconnect(db, table);
     }
@@ -121,9 +121,9 @@ void rqlite_forget_outdated_state(sqlite3 *db) {
 
 // Returns 0 for a file that has never had a table, and -1 after an error.
 static int stored_encoding(Parse *parse, Btree *file) {
-  if (file == 0) return 0;
+  if (file == nullptr) return 0;
   const int begins = sqlite3BtreeTxnState(file) == SQLITE_TXN_NONE;
-  const int code = begins ? sqlite3BtreeBeginTrans(file, 0, 0) : SQLITE_OK;
+  const int code = begins ? sqlite3BtreeBeginTrans(file, 0, nullptr) : SQLITE_OK;
   if (code != SQLITE_OK) {
     sqlite3ErrorMsg(parse, "%s", sqlite3ErrStr(code));
     parse->rc = code;

@@ -29,9 +29,9 @@ void rqlite_forget_index(sqlite3 *db, const char *name) {
 static int check_shadow_table(Parse *parse, Table *table, const char *suffix) {
   sqlite3 *db = parse->db;
   char *name = sqlite3MPrintf(db, "%s_%s", table->zName, suffix);
-  if (name != 0 && sqlite3IsShadowTableOf(db, table, name)) {
+  if (name != nullptr && sqlite3IsShadowTableOf(db, table, name)) {
     const Table *found = sqlite3HashFind(&table->pSchema->tblHash, name);
-    if (found == 0 || !IsOrdinaryTable(found) || (found->tabFlags & TF_HasGenerated) != 0) {
+    if (found == nullptr || !IsOrdinaryTable(found) || (found->tabFlags & TF_HasGenerated) != 0) {
       sqlite3ErrorMsg(parse, "%s must be an ordinary table without generated columns", name);
     }
   }
@@ -50,7 +50,7 @@ static void connect_to_check(Parse *parse, Table *table) {
   // Errors of the disk and the memory, and corrupt pages, have other codes.
   if (!checks_file || (parse->rc != SQLITE_ERROR && parse->rc != SQLITE_LOCKED)) return;
   sqlite3DbFree(parse->db, parse->zErrMsg);
-  parse->zErrMsg = 0;
+  parse->zErrMsg = nullptr;
   parse->nErr = 0;
   parse->rc = SQLITE_OK;
 }
@@ -68,15 +68,15 @@ const char *rqlite_malformed_own_table(sqlite3 *db) {
   static const char *const kNames[] = {"sqlite_sequence", "sqlite_stat1", "sqlite_stat2", "sqlite_stat3", "sqlite_stat4"};
   const Schema *schema = db->aDb[0].pSchema;
   for (int i = 0; i < ArraySize(kNames); i++) {
-    if (sqlite3HashFind(&schema->idxHash, kNames[i]) != 0) return kNames[i];
+    if (sqlite3HashFind(&schema->idxHash, kNames[i]) != nullptr) return kNames[i];
     const Table *table = sqlite3HashFind(&schema->tblHash, kNames[i]);
-    if (table == 0) continue;
-    if (strcmp(table->zName, kNames[i]) != 0 || !IsOrdinaryTable(table) || table->pIndex != 0 || table->iPKey >= 0 ||
-        (table->tabFlags & TF_HasGenerated) != 0) {
+    if (table == nullptr) continue;
+    if (strcmp(table->zName, kNames[i]) != 0 || !IsOrdinaryTable(table) || table->pIndex != nullptr ||
+        table->iPKey >= 0 || (table->tabFlags & TF_HasGenerated) != 0) {
       return kNames[i];
     }
   }
-  return 0;
+  return nullptr;
 }
 
 #endif

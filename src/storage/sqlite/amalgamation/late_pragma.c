@@ -31,7 +31,7 @@ static void end_late_pragma(struct sqlite3 *);
 // A DROP TABLE that is prepared already must be prepared again.
 static void forget_new_tables(sqlite3 *db) {
   sqlite3DbFree(db, db->pCreatedWhileOn);
-  db->pCreatedWhileOn = 0;
+  db->pCreatedWhileOn = nullptr;
   sqlite3ExpirePreparedStatements(db, 1);
 }
 
@@ -58,11 +58,11 @@ static int drop_keeps_children(sqlite3 *db, const Table *table) {
   if ((db->flags & SQLITE_ForeignKeys) == 0 || !IsOrdinaryTable(table)) return 0;
   if (db->mLatePragma != kIsOnAgain) return db->mLatePragma == kIsSwitchedOff;
   // SQLite cannot delete rows whose parent table was dropped without them.
-  for (const FKey *key = table->u.tab.pFKey; key != 0; key = key->pNextFrom) {
-    if (sqlite3HashFind(&table->pSchema->tblHash, key->zTo) == 0) return 1;
+  for (const FKey *key = table->u.tab.pFKey; key != nullptr; key = key->pNextFrom) {
+    if (sqlite3HashFind(&table->pSchema->tblHash, key->zTo) == nullptr) return 1;
   }
   for (int i = 0; i < db->nDb; i++) {
-    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != 0; each = each->next) {
+    for (HashElem *each = sqliteHashFirst(&db->aDb[i].pSchema->tblHash); each != nullptr; each = each->next) {
       const Table *copy = sqliteHashData(each);
       if (copy != table && is_new_table(db, copy->zName)) return 1;
     }
@@ -73,22 +73,22 @@ static int drop_keeps_children(sqlite3 *db, const Table *table) {
 // A table that keeps its children is dropped as if it had none, so deferred violations of its own rows end with it.
 static void delete_before_drop(Parse *parse, SrcList *name, Table *table) {
   FKey *children = sqlite3FkReferences(table);
-  HashElem *hidden = 0;
-  if (children != 0 && drop_keeps_children(parse->db, table)) {
-    hidden = findElementWithHash(&table->pSchema->fkeyHash, table->zName, 0);
-    hidden->data = 0;
+  HashElem *hidden = nullptr;
+  if (children != nullptr && drop_keeps_children(parse->db, table)) {
+    hidden = findElementWithHash(&table->pSchema->fkeyHash, table->zName, nullptr);
+    hidden->data = nullptr;
   }
   sqlite3FkDropTable(parse, name, table);
-  if (hidden != 0) hidden->data = children;
+  if (hidden != nullptr) hidden->data = children;
 }
 
 static int note_dropped_table(sqlite3 *db, int schema, const char *name) {
   if (db->mLatePragma != kIsOnAgain || schema != 0) return SQLITE_OK;
   const Table *table = sqlite3FindTable(db, name, "main");
-  if (table == 0 || !drop_keeps_children(db, table)) return SQLITE_OK;
+  if (table == nullptr || !drop_keeps_children(db, table)) return SQLITE_OK;
   char *before = db->zDroppedWhileOn;
-  char *names = before == 0 ? sqlite3_mprintf("%Q", name) : sqlite3_mprintf("%s,%Q", before, name);
-  if (names == 0) return SQLITE_NOMEM;
+  char *names = before == nullptr ? sqlite3_mprintf("%Q", name) : sqlite3_mprintf("%s,%Q", before, name);
+  if (names == nullptr) return SQLITE_NOMEM;
   sqlite3_free(before);
   db->zDroppedWhileOn = names;
   return SQLITE_OK;
@@ -97,7 +97,7 @@ static int note_dropped_table(sqlite3 *db, int schema, const char *name) {
 // Returns SQLITE_ROW if the commit must fail for them, SQLITE_OK, or an error, which only this member may have.
 static int find_orphans(sqlite3 *db) {
   // Without a transaction, this query would commit what the caller is about to.
-  if (db->zDroppedWhileOn == 0 || db->autoCommit) return SQLITE_OK;
+  if (db->zDroppedWhileOn == nullptr || db->autoCommit) return SQLITE_OK;
   char *sql = sqlite3_mprintf(
       "SELECT 1 FROM main.sqlite_schema AS child"
       " CROSS JOIN pragma_foreign_key_list(child.name, 'main') AS link"
@@ -105,8 +105,8 @@ static int find_orphans(sqlite3 *db) {
       " WHERE child.type = 'table' AND link.seq = 0 AND link.\"table\" COLLATE NOCASE IN (%s)"
       "   AND orphan.fkid = link.id",
       db->zDroppedWhileOn);
-  sqlite3_stmt *query = 0;
-  int code = sql == 0 ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &query, 0);
+  sqlite3_stmt *query = nullptr;
+  int code = sql == nullptr ? SQLITE_NOMEM : sqlite3_prepare_v2(db, sql, -1, &query, nullptr);
   sqlite3_free(sql);
   if (code == SQLITE_OK) code = sqlite3_step(query);
   sqlite3_finalize(query);
@@ -118,7 +118,7 @@ static void end_late_pragma(sqlite3 *db) {
   db->mLatePragma = kNoLatePragma;
   forget_new_tables(db);
   sqlite3_free(db->zDroppedWhileOn);
-  db->zDroppedWhileOn = 0;
+  db->zDroppedWhileOn = nullptr;
 }
 
 // Whether the rules of this file hold for the connection.

@@ -27,14 +27,14 @@ static int uses_compile_option(const struct sqlite3 *, const char *name);
 
 // While a statement compiles. Only some members connect a table at that time, so its statements do not count.
 static void report_opened_table(sqlite3 *db, Table *table) {
-  if (!hides_history(db) || db->pVtabCtx != 0 || db->xAuth == 0) return;
-  (void)db->xAuth(db->pAuthArg, kRqliteOpen, table->u.vtab.azArg[0], 0, 0, 0);
+  if (!hides_history(db) || db->pVtabCtx != nullptr || db->xAuth == nullptr) return;
+  (void)db->xAuth(db->pAuthArg, kRqliteOpen, table->u.vtab.azArg[0], nullptr, nullptr, nullptr);
 }
 
 // While a statement runs.
 static int may_open_table(sqlite3 *db, const VTable *table) {
-  if (!hides_history(db) || db->nVdbeExec == 1 || db->xAuth == 0) return 1;
-  return db->xAuth(db->pAuthArg, kRqliteNestedOpen, table->pMod->zName, 0, 0, 0) == SQLITE_OK;
+  if (!hides_history(db) || db->nVdbeExec == 1 || db->xAuth == nullptr) return 1;
+  return db->xAuth(db->pAuthArg, kRqliteNestedOpen, table->pMod->zName, nullptr, nullptr, nullptr) == SQLITE_OK;
 }
 
 // Whether the statement that runs from now on may do other work on other members.
@@ -56,15 +56,16 @@ static void explain_refused_write(Vdbe *program) {
 // Members may come from different compilers.
 static const char *compile_option(const sqlite3 *db, int number) {
   const char *option = sqlite3_compileoption_get(number);
-  return option != 0 && hides_history(db) && sqlite3_strglob("COMPILER=*", option) == 0 ? "COMPILER=unknown" : option;
+  if (option == nullptr || !hides_history(db)) return option;
+  return sqlite3_strglob("COMPILER=*", option) == 0 ? "COMPILER=unknown" : option;
 }
 
 // Like sqlite3_compileoption_used(), for the options above.
 static int uses_compile_option(const sqlite3 *db, const char *name) {
   if (sqlite3StrNICmp(name, "SQLITE_", 7) == 0) name += 7;
   const int length = sqlite3Strlen30(name);
-  const char *option = 0;
-  for (int number = 0; (option = compile_option(db, number)) != 0; number++) {
+  const char *option = nullptr;
+  for (int number = 0; (option = compile_option(db, number)) != nullptr; number++) {
     if (sqlite3StrNICmp(name, option, length) == 0 && !sqlite3IsIdChar((u8)option[length])) return 1;
   }
   return 0;

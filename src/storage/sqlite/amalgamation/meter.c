@@ -104,7 +104,7 @@ static const unsigned char kExtraSteps[256] = {
 // Whether the work that is being done counts. Members prepare statements and read the schema at different
 // times, and VACUUM INTO may fail on some of them.
 static int counts(const sqlite3 *db) {
-  return (db->pParse == 0 ? db->meter.is_on : db->meter.counts_preparing) && !db->init.busy &&
+  return (db->pParse == nullptr ? db->meter.is_on : db->meter.counts_preparing) && !db->init.busy &&
          (db->mDbFlags & DBFLAG_VacuumInto) == 0;
 }
 
@@ -115,7 +115,7 @@ static void stop_meter(struct RqliteMeter *meter, enum RqliteMeterStop why) {
 }
 
 // A program without a text reads a blob for a module, and stays open for as long as that likes.
-static int counts_steps(const Vdbe *program) { return counts(program->db) && program->zSql != 0; }
+static int counts_steps(const Vdbe *program) { return counts(program->db) && program->zSql != nullptr; }
 
 // The counter from which a statement's next steps are taken.
 static int64_t *steps_for(Vdbe *program) {
@@ -129,7 +129,7 @@ static void end_free_steps(Vdbe *program) {
 
 // Called before a text is read as a number. Shorter ones are not worth the count.
 static void charge_conversion(const Mem *value) {
-  if (value->n > 1024 && value->db != 0 && counts(value->db)) {
+  if (value->n > 1024 && value->db != nullptr && counts(value->db)) {
     SPEND_BYTES(&value->db->meter.steps_to_check, value->n);
   }
 }
@@ -175,7 +175,7 @@ static int charge_decoding(sqlite3 *db, int bytes) {
 // would come too late.
 static int may_expand(const Mem *zeroblob) {
   sqlite3 *db = zeroblob->db;
-  if (db == 0 || !counts(db)) return 1;
+  if (db == nullptr || !counts(db)) return 1;
   struct RqliteMeter *meter = &db->meter;
   if (meter->stop != kRqliteMeterRuns) return 0;
   SPEND_BYTES(&meter->steps_to_check, zeroblob->u.nZero);
@@ -190,14 +190,14 @@ static int may_expand(const Mem *zeroblob) {
 static struct Unmetered begin_unmetered(sqlite3 *db, Mem *record) {
   const int was_on = db->meter.is_on;
   db->meter.is_on = 0;
-  if (record == 0 || (record->flags & MEM_Zero) == 0) return (struct Unmetered){.was_on = was_on};
+  if (record == nullptr || (record->flags & MEM_Zero) == 0) return (struct Unmetered){.was_on = was_on};
   return (struct Unmetered){was_on, record, record->n, record->u.nZero};
 }
 
 static void end_unmetered(sqlite3 *db, const struct Unmetered *before) {
   db->meter.is_on = before->was_on;
   Mem *record = before->zeroblob;
-  if (record == 0 || db->mallocFailed) return;
+  if (record == nullptr || db->mallocFailed) return;
   record->flags |= MEM_Zero;
   record->n = before->bytes;
   record->u.nZero = before->zeros;
@@ -255,13 +255,13 @@ static int64_t memory_of_register(const Mem *value) {
     if (step == groupConcatStep) return ((const GroupConcatCtx *)value->z)->str.nChar;
     // At the end, the text may be translated to JSONB.
     if (step == jsonArrayStep || step == jsonObjectStep) return 2 * (int64_t)((const JsonString *)value->z)->nUsed;
-    const Mem *kept = 0;
+    const Mem *kept = nullptr;
     if (step == minmaxStep) kept = (const Mem *)value->z;
     if (step == last_valueStepFunc) kept = ((const struct LastValueCtx *)value->z)->pVal;
     if (step == nth_valueStepFunc || step == first_valueStepFunc) {
       kept = ((const struct NthValueCtx *)value->z)->pValue;
     }
-    return kept == 0 ? 0 : bytes_of_value(kept);
+    return kept == nullptr ? 0 : bytes_of_value(kept);
   }
   if ((value->flags & (MEM_Static | MEM_Ephem)) != 0) return 0;
   return is_structure(value) ? 0 : bytes_of_value(value);
@@ -271,12 +271,12 @@ static int64_t memory_of_cursor(const VdbeCursor *cursor) {
   // A sorter writes a run whenever the writer's cache is full, and holds a key of each while it merges.
   const int64_t run_bytes = 16 << 20;
   const int64_t temporary_cache_bytes = 2 << 20;
-  if (cursor->eCurType == CURTYPE_SORTER && cursor->uc.pSorter != 0) {
+  if (cursor->eCurType == CURTYPE_SORTER && cursor->uc.pSorter != nullptr) {
     const VdbeSorter *sorter = cursor->uc.pSorter;
     const int64_t runs = sorter->nCharged / MAX(run_bytes, sorter->mxKeysize);
     return MIN(sorter->nCharged, run_bytes) + runs * sorter->mxKeysize;
   }
-  if (cursor->eCurType == CURTYPE_BTREE && cursor->isEphemeral && cursor->ub.pBtx != 0) {
+  if (cursor->eCurType == CURTYPE_BTREE && cursor->isEphemeral && cursor->ub.pBtx != nullptr) {
     return MIN(cursor->ub.pBtx->pBt->space.bytes / 2, temporary_cache_bytes);
   }
   return 0;
@@ -286,7 +286,7 @@ static int64_t memory_of_frame(const Mem *registers, int count, VdbeCursor **cur
   int64_t bytes = 0;
   for (int i = 0; i < count; i++) bytes += memory_of_register(&registers[i]);
   for (int i = 0; i < cursor_count; i++) {
-    if (cursors[i] != 0) bytes += memory_of_cursor(cursors[i]);
+    if (cursors[i] != nullptr) bytes += memory_of_cursor(cursors[i]);
   }
   return bytes;
 }
@@ -294,7 +294,7 @@ static int64_t memory_of_frame(const Mem *registers, int count, VdbeCursor **cur
 // The size of all values that a statement and its running triggers hold.
 static int64_t memory_of(const Vdbe *program) {
   int64_t bytes = memory_of_frame(program->aMem, program->nMem, program->apCsr, program->nCursor);
-  for (const VdbeFrame *frame = program->pFrame; frame != 0; frame = frame->pParent) {
+  for (const VdbeFrame *frame = program->pFrame; frame != nullptr; frame = frame->pParent) {
     bytes += memory_of_frame(frame->aMem, frame->nMem, frame->apCsr, frame->nCursor);
   }
   return bytes;
@@ -310,7 +310,7 @@ static int64_t cache_bytes_max(const sqlite3 *db) {
 
 static void limit_caches(sqlite3 *db) {
   for (int i = 0; i < db->nDb; i++) {
-    if (db->aDb[i].pBt == 0) continue;
+    if (db->aDb[i].pBt == nullptr) continue;
     Pager *pager = sqlite3BtreePager(db->aDb[i].pBt);
     const int pages_max = (int)MIN(cache_bytes_max(db) / pager->pageSize, 1 << 30);
     // What a PRAGMA has asked for; a negative size is in KiB. rqlite_enlarge_cache() may give more.
@@ -335,10 +335,10 @@ static SQLITE_NOINLINE int64_t *more_steps(Vdbe *program, int64_t *steps) {
     if (memory_of(program) > meter->memory_bytes_max) stop_meter(meter, kRqliteMeterMemory);
     limit_caches(program->db);
   }
-  if (meter->is_interrupted != 0 && meter->is_interrupted(meter->owner)) {
+  if (meter->is_interrupted != nullptr && meter->is_interrupted(meter->owner)) {
     stop_meter(meter, kRqliteMeterInterrupted);
   }
-  if (meter->stop != kRqliteMeterRuns) return 0;
+  if (meter->stop != kRqliteMeterRuns) return nullptr;
   meter->steps_to_check = MIN(left, STEPS_BETWEEN_CHECKS);
   meter->steps_after_check = left - meter->steps_to_check;
   return steps;
@@ -349,7 +349,7 @@ static int call_function(Vdbe *program, sqlite3_context *call) {
   running_call.program = program;
   running_call.work_left = WORK_BETWEEN_CHECKS;
   call->pFunc->xSFunc(call, call->argc, call->argv);
-  running_call.program = 0;
+  running_call.program = nullptr;
   // Not in a nested statement, which may only fill a cache.
   if (program->db->nVdbeExec == 1) charge_first_attempt(program->db, (argument_bytes(call) + result_bytes(call)) / 4);
   if (!running_call.is_stopped) return 1;
@@ -360,11 +360,11 @@ static int call_function(Vdbe *program, sqlite3_context *call) {
 
 static SQLITE_NOINLINE int more_work(void) {
   Vdbe *program = running_call.program;
-  if (program != 0 && !running_call.is_stopped) {
+  if (program != nullptr && !running_call.is_stopped) {
     int64_t *steps = &program->db->meter.steps_to_check;
     if (counts_steps(program)) {
       *steps -= (WORK_BETWEEN_CHECKS - running_call.work_left) / WORK_PER_STEP;
-      running_call.is_stopped = *steps < 0 && more_steps(program, steps) == 0;
+      running_call.is_stopped = *steps < 0 && more_steps(program, steps) == nullptr;
     }
     if (AtomicLoad(&program->db->u1.isInterrupted)) running_call.is_stopped = 1;
   }
@@ -411,7 +411,7 @@ static int64_t disk_bytes_of_row(const BtShared *file, int is_table, int64_t pay
 static struct RqliteFileSpace *space_of(BtShared *file) {
   sqlite3 *db = file->db;
   if (db->aDb[0].pBt->pBt == file) return &db->meter.main;
-  return db->aDb[1].pBt != 0 && db->aDb[1].pBt->pBt == file ? &db->meter.temporary : &file->space;
+  return db->aDb[1].pBt != nullptr && db->aDb[1].pBt->pBt == file ? &db->meter.temporary : &file->space;
 }
 
 // Only the main and the temporary database have a WAL or a journal.
@@ -574,7 +574,7 @@ __attribute__((flatten)) static int charge_row(BtShared *file, int is_table, int
 static int spend_within_instruction(struct RqliteMeter *meter, int64_t steps) {
   const int64_t periods = meter->steps_to_check / STEPS_BETWEEN_CHECKS;
   meter->steps_to_check -= steps;
-  if (meter->steps_to_check / STEPS_BETWEEN_CHECKS < MIN(periods, 0) && meter->is_interrupted != 0 &&
+  if (meter->steps_to_check / STEPS_BETWEEN_CHECKS < MIN(periods, 0) && meter->is_interrupted != nullptr &&
       meter->is_interrupted(meter->owner)) {
     stop_meter(meter, kRqliteMeterInterrupted);
     return 0;
@@ -681,14 +681,14 @@ static void charge_sorter(VdbeSorter *sorter, int64_t record_bytes) {
 // Called for each expression, query and instruction that SQLite makes while it prepares a statement. A short
 // text can stand for exponentially many of them, through views, WITH clauses or generated columns.
 static void charge_compiling(sqlite3 *db, int64_t bytes) {
-  if (db->meter.compile_bytes_max == 0 || db->pParse == 0 || db->init.busy) return;
+  if (db->meter.compile_bytes_max == 0 || db->pParse == nullptr || db->init.busy) return;
   Parse *statement = sqlite3ParseToplevel(db->pParse);
   statement->nCompiledBytes += bytes;
   if (statement->nCompiledBytes > db->meter.compile_bytes_max) stop_compiling(db, kRqliteCompiledTooMuch);
 }
 
 static char *copy_name(sqlite3 *db, const char *name) {
-  if (name != 0) charge_compiling(db, (int64_t)strlen(name));
+  if (name != nullptr) charge_compiling(db, (int64_t)strlen(name));
   return sqlite3DbStrDup(db, name);
 }
 

@@ -8,7 +8,7 @@ _Static_assert(sizeof(WalIndexHdr) == sizeof(uint32_t) * kRqliteWalHeaderWords, 
 // Null until the connection has read the main database's WAL.
 static Wal *wal_of(sqlite3 *database) {
   Wal *wal = sqlite3BtreePager(database->aDb[0].pBt)->pWal;
-  return wal != 0 && wal->nWiData > 0 && wal->apWiData[0] != 0 ? wal : 0;
+  return wal != nullptr && wal->nWiData > 0 && wal->apWiData[0] != nullptr ? wal : nullptr;
 }
 
 // SQLite marks all code that touches the WAL's index, because on Windows it catches page faults there.
@@ -21,7 +21,7 @@ static Wal *wal_of(sqlite3 *database) {
 
 // With the pending commits.
 static const volatile WalIndexHdr *newest_header(Wal *wal) {
-  const volatile WalIndexHdr *header = 0;
+  const volatile WalIndexHdr *header = nullptr;
   IN_WAL_INDEX(wal, header = walIndexHdr(wal));
   return header;
 }
@@ -48,7 +48,7 @@ static void set_undo_point(struct RqlitePending *pending) {
 // The caller holds the write lock. A reader that finds the header torn takes that lock to look again, and would
 // otherwise rebuild the index from the file.
 static void publish(Wal *wal) {
-  if (wal->pPending == 0) return;
+  if (wal->pPending == nullptr) return;
   set_undo_point(wal->pPending);
   WalIndexHdr *shared = (WalIndexHdr *)wal->apWiData[0];
   // In the order of walIndexWriteHdr(), by which readers notice a torn header.
@@ -60,7 +60,7 @@ static void publish(Wal *wal) {
 // `goes_on`: `pending` has commits of another connection. Returns false if the database has no WAL.
 int rqlite_hold_commits(sqlite3 *database, struct RqlitePending *pending, int goes_on) {
   Wal *wal = wal_of(database);
-  if (wal == 0) return 0;
+  if (wal == nullptr) return 0;
   if (!goes_on) {
     memcpy(pending->newest, (const void *)wal->apWiData[0], sizeof pending->newest);
     set_undo_point(pending);
@@ -78,7 +78,7 @@ int rqlite_publish_commits(sqlite3 *database) {
     publish(wal);
     release_write_lock(wal);
   }
-  wal->pPending = 0;
+  wal->pPending = nullptr;
   return SQLITE_OK;
 }
 
@@ -120,9 +120,9 @@ int rqlite_wal_page_bytes(sqlite3 *database) { return sqlite3BtreeGetPageSize(da
 // Sets the bit of each frame from `first` on whose page a later frame has again, counting from 1.
 static int find_obsolete_frames(Wal *wal, u32 first, Bitvec *obsolete, u32 *count) {
   Bitvec *pages = sqlite3BitvecCreate(SQLITE_MAX_PAGE_COUNT);
-  int code = pages == 0 ? SQLITE_NOMEM : SQLITE_OK;
+  int code = pages == nullptr ? SQLITE_NOMEM : SQLITE_OK;
   for (u32 frame = wal->hdr.mxFrame; code == SQLITE_OK && frame >= first; frame--) {
-    volatile u32 *mapped = 0;  // walFramePgno() expects that this connection has used the block
+    volatile u32 *mapped = nullptr;  // walFramePgno() expects that this connection has used the block
     code = walIndexPage(wal, walFramePage(frame), &mapped);
     if (code != SQLITE_OK) break;
     const u32 page = walFramePgno(wal, frame);
@@ -138,7 +138,7 @@ static int find_obsolete_frames(Wal *wal, u32 first, Bitvec *obsolete, u32 *coun
 static int drop_frames(Wal *wal, u32 first, Bitvec *obsolete) {
   const int frame_bytes = WAL_FRAME_HDRSIZE + (int)wal->szPage;
   u8 *bytes = sqlite3_malloc(frame_bytes);
-  if (bytes == 0) return SQLITE_NOMEM;
+  if (bytes == nullptr) return SQLITE_NOMEM;
   const u32 last = wal->hdr.mxFrame;
   u32 frame = first;
   while (!sqlite3BitvecTest(obsolete, frame - first + 1)) frame++;
@@ -176,7 +176,7 @@ int rqlite_compact_wal(sqlite3 *database, uint32_t frames, uint32_t obsolete_min
   Bitvec *obsolete = sqlite3BitvecCreate(frames);
   u32 count = 0;
   int code = SQLITE_NOMEM;
-  if (obsolete != 0) IN_WAL_INDEX(wal, code = find_obsolete_frames(wal, first, obsolete, &count));
+  if (obsolete != nullptr) IN_WAL_INDEX(wal, code = find_obsolete_frames(wal, first, obsolete, &count));
   if (code == SQLITE_OK && count >= MAX(obsolete_min, 1)) {
     code = take_write_lock(wal);
     if (code == SQLITE_OK) {

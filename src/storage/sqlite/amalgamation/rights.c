@@ -39,28 +39,28 @@ static int has_rule(const sqlite3 *db, enum RqliteRights rule) { return (db->bAs
 // member that has just started would refuse what the others run.
 static int is_own_text(const Parse *parse) {
   const sqlite3 *db = parse->db;
-  return db->bAsksForRights && parse->pOuterParse == 0 && db->nVdbeExec == 0 && !db->init.busy;
+  return db->bAsksForRights && parse->pOuterParse == nullptr && db->nVdbeExec == 0 && !db->init.busy;
 }
 
 static int ask(Parse *parse, enum RqliteAction action, const char *name, const char *detail) {
-  return sqlite3AuthCheck(parse, action, name, detail, 0);
+  return sqlite3AuthCheck(parse, action, name, detail, nullptr);
 }
 
 static int ask_to_use_module(Parse *parse, Table *table) {
   const VTable *instance = sqlite3GetVTable(parse->db, table);
-  if (instance != 0 && instance->eVtabRisk == SQLITE_VTABRISK_Low) return SQLITE_OK;
-  return ask(parse, kRqliteUseUnsafeModule, table->zName, 0);
+  if (instance != nullptr && instance->eVtabRisk == SQLITE_VTABRISK_Low) return SQLITE_OK;
+  return ask(parse, kRqliteUseUnsafeModule, table->zName, nullptr);
 }
 
 static int ask_to_read(Parse *parse, const SrcItem *source, Table *table) {
   // The table of a subquery is ephemeral, and its own sources are checked.
   if (!is_own_text(parse) || source->fg.fromDDL || (table->tabFlags & TF_Ephemeral) != 0) return SQLITE_OK;
   if ((table->tabFlags & TF_Eponymous) != 0) return ask_to_use_module(parse, table);
-  return ask(parse, kRqliteRead, table->zName, 0);
+  return ask(parse, kRqliteRead, table->zName, nullptr);
 }
 
 static int has_replacing_key(const Table *table) {
-  for (const Index *index = table->pIndex; index != 0; index = index->pNext) {
+  for (const Index *index = table->pIndex; index != nullptr; index = index->pNext) {
     if (index->onError == OE_Replace) return 1;
   }
   return table->iPKey >= 0 && table->keyConf == OE_Replace;
@@ -70,7 +70,7 @@ static int ask_to_write(Parse *parse, Table *table, int on_conflict) {
   if (!is_own_text(parse)) return SQLITE_OK;
   if ((table->tabFlags & TF_Eponymous) != 0) return ask_to_use_module(parse, table);
   const int replaces = on_conflict == OE_Default ? has_replacing_key(table) : on_conflict == OE_Replace;
-  return replaces ? ask(parse, kRqliteReplace, table->zName, 0) : SQLITE_OK;
+  return replaces ? ask(parse, kRqliteReplace, table->zName, nullptr) : SQLITE_OK;
 }
 
 // In SQLite, a statement's conflict clause overrides those in its triggers. A user could so replace rows of
@@ -94,13 +94,13 @@ static int is_safe(const FuncDef *function) {
 
 static int ask_to_call(Parse *parse, const Expr *call, const FuncDef *function) {
   if (!is_own_text(parse) || ExprHasProperty(call, EP_FromDDL) || is_safe(function)) return SQLITE_OK;
-  return ask(parse, kRqliteCallUnsafe, function->zName, 0);
+  return ask(parse, kRqliteCallUnsafe, function->zName, nullptr);
 }
 
 // If SQLite merged a view into the query, it might evaluate the user's conditions for rows that the view
 // hides, and an error could quote their values. PostgreSQL calls such a view a security barrier.
 static int is_barrier(const Parse *parse, const SrcItem *source) {
-  return is_own_text(parse) && !source->fg.fromDDL && source->pSTab != 0 && IsView(source->pSTab);
+  return is_own_text(parse) && !source->fg.fromDDL && source->pSTab != nullptr && IsView(source->pSTab);
 }
 
 // Whether a column of the source only repeats a stored one. An expression might fail for a hidden row, and a
@@ -111,7 +111,7 @@ static int is_plain_column(const SrcItem *source, int column) {
     return IsOrdinaryTable(table) && (column < 0 || (table->aCol[column].colFlags & COLFLAG_VIRTUAL) == 0);
   }
   if (column < 0) return 0;
-  for (const Select *part = source->u4.pSubq->pSelect; part != 0; part = part->pPrior) {
+  for (const Select *part = source->u4.pSubq->pSelect; part != nullptr; part = part->pPrior) {
     const Expr *value = sqlite3ExprSkipCollate(part->pEList->a[column].pExpr);
     int is_plain = 0;
     for (int i = 0; value->op == TK_COLUMN && i < part->pSrc->nSrc; i++) {
@@ -146,14 +146,14 @@ static void current_user(sqlite3_context *call, int count, sqlite3_value **argum
 
 int rqlite_add_current_user(sqlite3 *db, struct RqliteName *name) {
   const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
-  return sqlite3_create_function(db, "current_user", 0, flags, name, current_user, 0, 0);
+  return sqlite3_create_function(db, "current_user", 0, flags, name, current_user, nullptr, nullptr);
 }
 
 // That function never fails. An extension's may have the same name.
 static int calls_current_user(const Walker *walker, const Expr *expression) {
-  if (expression->op != TK_FUNCTION || expression->x.pList != 0) return 0;
+  if (expression->op != TK_FUNCTION || expression->x.pList != nullptr) return 0;
   const FuncDef *function = sqlite3FindFunction(walker->pParse->db, expression->u.zToken, 0, SQLITE_UTF8, 0);
-  return function != 0 && function->xSFunc == current_user;
+  return function != nullptr && function->xSFunc == current_user;
 }
 
 // An overflow gives a real number, and a division by zero NULL.
@@ -165,9 +165,9 @@ static int is_arithmetic(int operator) {
 // SQLite's date functions return NULL for what they cannot read. Only a long format makes strftime() fail.
 static int calls_date_function(sqlite3 *db, const Expr *call) {
   enum { kFormatBytesMax = 100 };
-  const int count = call->x.pList == 0 ? 0 : call->x.pList->nExpr;
+  const int count = call->x.pList == nullptr ? 0 : call->x.pList->nExpr;
   const FuncDef *function = sqlite3FindFunction(db, call->u.zToken, count, SQLITE_UTF8, 0);
-  if (function == 0) return 0;
+  if (function == nullptr) return 0;
   void (*const code)(sqlite3_context *, int, sqlite3_value **) = function->xSFunc;
   if (code == strftimeFunc && count > 0) {
     const Expr *format = call->x.pList->a[0].pExpr;
@@ -210,7 +210,7 @@ static int find_fallible_expression(Walker *walker, Expr *expression) {
 static int find_fallible_source(Walker *walker, Select *select) {
   for (int i = 0; i < select->pSrc->nSrc; i++) {
     const Table *table = select->pSrc->a[i].pSTab;
-    if (table != 0 && (IsVirtual(table) || (table->tabFlags & TF_HasVirtual) != 0)) return report_leak(walker);
+    if (table != nullptr && (IsVirtual(table) || (table->tabFlags & TF_HasVirtual) != 0)) return report_leak(walker);
   }
   return WRC_Continue;
 }
@@ -243,7 +243,7 @@ static int search_expression(Walker *walker, Expr *expression) {
   } else {
     // It may belong to an outer query, whose sources are not searched.
     const Table *table = expression->y.pTab;
-    is_harmless = table != 0 && !IsVirtual(table) && (table->tabFlags & TF_HasVirtual) == 0;
+    is_harmless = table != nullptr && !IsVirtual(table) && (table->tabFlags & TF_HasVirtual) == 0;
   }
   return is_harmless && --search->nodes_left > 0 ? WRC_Continue : WRC_Abort;
 }
@@ -259,7 +259,7 @@ static int chooses_rows_safely(const sqlite3 *db, Select *select, const SrcItem 
   FailureSearch search = {
       {.pParse = db->pParse, .xExprCallback = search_expression, .xSelectCallback = search_sources}, view, kNodesMax};
   Walker *walker = &search.walker;
-  for (Select *part = select; part != 0; part = part->pPrior) {
+  for (Select *part = select; part != nullptr; part = part->pPrior) {
     if (search_sources(walker, part) || sqlite3WalkExpr(walker, part->pWhere)) return 0;
     if (sqlite3WalkExpr(walker, part->pHaving)) return 0;
     for (int i = 0; i < part->pSrc->nSrc; i++) {
@@ -273,8 +273,9 @@ static int chooses_rows_safely(const sqlite3 *db, Select *select, const SrcItem 
 // Whether the view computes its columns only for rows that it shows, and nothing else in it can fail.
 static int hides_rows_safely(const sqlite3 *db, const SrcItem *view) {
   Select *select = view->u4.pSubq->pSelect;
-  for (const Select *part = select; part != 0; part = part->pPrior) {
-    if (part->pHaving != 0 || part->pLimit != 0 || (part->pPrior != 0 && part->op != TK_ALL)) return 0;
+  for (const Select *part = select; part != nullptr; part = part->pPrior) {
+    if (part->pHaving != nullptr || part->pLimit != nullptr) return 0;
+    if (part->pPrior != nullptr && part->op != TK_ALL) return 0;
   }
   return chooses_rows_safely(db, select, view);
 }
@@ -283,7 +284,8 @@ static int hides_rows_safely(const sqlite3 *db, const SrcItem *view) {
 static int shows_all_rows(const SrcItem *source) {
   while (source->fg.isSubquery) {
     const Select *select = source->u4.pSubq->pSelect;
-    if (select->pWhere != 0 || select->pLimit != 0 || select->pPrior != 0 || select->pSrc->nSrc != 1) return 0;
+    if (select->pWhere != nullptr || select->pLimit != nullptr || select->pPrior != nullptr) return 0;
+    if (select->pSrc->nSrc != 1) return 0;
     if ((select->selFlags & (SF_Aggregate | SF_Distinct)) != 0) return 0;
     source = &select->pSrc->a[0];
   }
@@ -321,7 +323,7 @@ static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument
   const int operation = argument_count == 1                  ? SQLITE_DELETE
                         : (old_rowid->flags & MEM_Null) != 0 ? SQLITE_INSERT
                                                              : SQLITE_UPDATE;
-  for (HashElem *each = sqliteHashFirst(&db->aDb[0].pSchema->tblHash); each != 0; each = each->next) {
+  for (HashElem *each = sqliteHashFirst(&db->aDb[0].pSchema->tblHash); each != nullptr; each = each->next) {
     Table *table = sqliteHashData(each);
     if (!IsVirtual(table) || sqlite3GetVTable(db, table) != instance) continue;
     db->xVirtualRow(db->pPreUpdateArg, operation, table->zName);
@@ -333,24 +335,24 @@ static void report_virtual_row(sqlite3 *db, const VTable *instance, int argument
 void rqlite_ask_for_rights(sqlite3 *db, int rights) { db->bAsksForRights = rights; }
 
 // During a call of the authorizer: whether it is about the text of such a statement.
-int rqlite_authorizes_own_text(sqlite3 *db) { return db->pParse != 0 && is_own_text(db->pParse); }
+int rqlite_authorizes_own_text(sqlite3 *db) { return db->pParse != nullptr && is_own_text(db->pParse); }
 
 // During a call of the authorizer: whether it is about a foreign key's action for such a statement. SQLite compiles
 // that as a trigger without a name.
 int rqlite_authorizes_key_action(sqlite3 *db) {
   const Parse *parse = db->pParse;
-  if (parse == 0 || parse->pTrigCoded == 0 || parse->pTrigCoded->zName != 0) return 0;
+  if (parse == nullptr || parse->pTrigCoded == nullptr || parse->pTrigCoded->zName != nullptr) return 0;
   return is_own_text(sqlite3ParseToplevel(parse));
 }
 
 // During a call of the authorizer: whether the schema has a table or view of that name.
 int rqlite_knows_table(sqlite3 *db, const char *name, const char *schema) {
-  return sqlite3FindTable(db, name, schema) != 0;
+  return sqlite3FindTable(db, name, schema) != nullptr;
 }
 
 // During a call of the authorizer: whether a virtual table compiles a statement for its shadow table.
 int rqlite_authorizes_shadow_table(sqlite3 *db, const char *name) {
-  const int is_nested = db->nVdbeExec > 0 || (db->pParse != 0 && db->pParse->pOuterParse != 0);
+  const int is_nested = db->nVdbeExec > 0 || (db->pParse != nullptr && db->pParse->pOuterParse != nullptr);
   if (!is_nested) return 0;
   // sqlite3ShadowTableName() would allocate, which counts against the budget.
   for (HashElem *at = sqliteHashFirst(&db->aDb[0].pSchema->tblHash); at; at = sqliteHashNext(at)) {

@@ -50,7 +50,7 @@ static int drop_repeated_records(Pager *pager) {
   Pgno pages = 0;  // no rollback restores a later one
   for (int i = 0; i < pager->nSavepoint; i++) pages = MAX(pages, pager->aSavepoint[i].nOrig);
   Bitvec *seen = sqlite3BitvecCreate(pages);
-  int code = seen == 0 ? SQLITE_NOMEM : SQLITE_OK;
+  int code = seen == nullptr ? SQLITE_NOMEM : SQLITE_OK;
   u32 kept = innermost->iSubRec;
   for (u32 record = kept; code == SQLITE_OK && record < pager->nSubRec; record++) {
     u32 page;

@@ -76,23 +76,23 @@ static int is_definition(const sqlite3 *db, const char *sql) {
 
 // The name of a table or an index that `copy` lacks; null if there is none.
 static const char *find_missing(const Schema *original, const Schema *copy) {
-  for (HashElem *each = sqliteHashFirst(&original->tblHash); each != 0; each = sqliteHashNext(each)) {
+  for (HashElem *each = sqliteHashFirst(&original->tblHash); each != nullptr; each = sqliteHashNext(each)) {
     const Table *table = sqliteHashData(each);
     // The copy has sqlite_sequence only if a table needs it.
     if (!IsOrdinaryTable(table) || is_schema_table(table) || table == original->pSeqTab) continue;
-    if (sqlite3HashFind(&copy->tblHash, table->zName) == 0) return table->zName;
-    for (const Index *index = table->pIndex; index != 0; index = index->pNext) {
+    if (sqlite3HashFind(&copy->tblHash, table->zName) == nullptr) return table->zName;
+    for (const Index *index = table->pIndex; index != nullptr; index = index->pNext) {
       if (index->idxType != SQLITE_IDXTYPE_APPDEF) continue;
-      if (sqlite3HashFind(&copy->idxHash, index->zName) == 0) return index->zName;
+      if (sqlite3HashFind(&copy->idxHash, index->zName) == nullptr) return index->zName;
     }
   }
-  return 0;
+  return nullptr;
 }
 
 // Called by VACUUM when it has created the tables and indexes of its copy.
 static int check_copy(sqlite3 *db, const Schema *original, const Schema *copy, char **error) {
-  const char *missing = handles_edited_rows(db) ? find_missing(original, copy) : 0;
-  if (missing == 0) return SQLITE_OK;
+  const char *missing = handles_edited_rows(db) ? find_missing(original, copy) : nullptr;
+  if (missing == nullptr) return SQLITE_OK;
   sqlite3DbFree(db, *error);
   *error = sqlite3MPrintf(db, "VACUUM would lose %s, whose row in sqlite_schema is malformed", missing);
   return SQLITE_ERROR;

@@ -14,7 +14,7 @@ static int find_listed_columns(struct Parse *, const struct Db *, const char *na
 // No statement gets there with fewer levels, so if this fails, no earlier one has succeeded.
 static void find_columns(sqlite3 *db, Table *table) {
   Parse *const pragma = db->pParse;
-  db->pParse = 0;  // an error must not reach it
+  db->pParse = nullptr;  // an error must not reach it
   Parse own;
   sqlite3ParseObjectInit(&own, db);
   (void)sqlite3ViewGetColumnNames(&own, table);
@@ -29,17 +29,17 @@ static int find_listed_columns(Parse *parse, const Db *database, const char *nam
   sqlite3 *db = parse->db;
   if (db->meter.allows_any_depth) return 0;
   // The names come first, because a module may change the schema when it connects.
-  ExprList *names = 0;
-  for (HashElem *each = sqliteHashFirst(&database->pSchema->tblHash); each != 0; each = sqliteHashNext(each)) {
+  ExprList *names = nullptr;
+  for (HashElem *each = sqliteHashFirst(&database->pSchema->tblHash); each != nullptr; each = sqliteHashNext(each)) {
     const Table *table = sqliteHashData(each);
-    if (table->nCol != 0 || (name != 0 && sqlite3StrICmp(name, table->zName) != 0)) continue;
-    names = sqlite3ExprListAppend(parse, names, 0);
-    if (names == 0) return 1;
+    if (table->nCol != 0 || (name != nullptr && sqlite3StrICmp(name, table->zName) != 0)) continue;
+    names = sqlite3ExprListAppend(parse, names, nullptr);
+    if (names == nullptr) return 1;
     names->a[names->nExpr - 1].zEName = sqlite3DbStrDup(db, table->zName);
   }
-  for (int i = 0; names != 0 && i < names->nExpr && !db->mallocFailed; i++) {
+  for (int i = 0; names != nullptr && i < names->nExpr && !db->mallocFailed; i++) {
     Table *table = sqlite3HashFind(&database->pSchema->tblHash, names->a[i].zEName);
-    if (table != 0) find_columns(db, table);
+    if (table != nullptr) find_columns(db, table);
   }
   sqlite3ExprListDelete(db, names);
   return 1;

@@ -39,7 +39,7 @@ void rqlite_id_hook(sqlite3 *database, void *listener, void (*on_taken)(void *, 
 
 // A virtual table writes to its shadow tables when it likes, and not always within the same request.
 static int reports_ids(const sqlite3 *database, const VdbeCursor *cursor, const Table *table) {
-  return database->idHook.listener != 0 && cursor->iDb == 0 && table->iPKey >= 0 &&
+  return database->idHook.listener != nullptr && cursor->iDb == 0 && table->iPKey >= 0 &&
          (table->tabFlags & TF_Shadow) == 0;
 }
 
@@ -54,7 +54,7 @@ static void note_inserted_id(sqlite3 *database, VdbeCursor *cursor, const Table 
 // `new_id` is null unless this is the first half of an UPDATE.
 static void note_deleted_id(sqlite3 *database, VdbeCursor *cursor, const Table *table, const Mem *new_id) {
   if (!reports_ids(database, cursor, table)) return;
-  if (new_id == 0) {
+  if (new_id == nullptr) {
     if (!cursor->deleted.exists) cursor->deleted.first = cursor->movetoTarget;
     cursor->deleted.exists = 1;
     cursor->deleted.last = cursor->movetoTarget;
@@ -65,7 +65,7 @@ static void note_deleted_id(sqlite3 *database, VdbeCursor *cursor, const Table *
 
 // The table is dropped or renamed, so any other one can get its name.
 static void note_lost_name(sqlite3 *database, const char *table) {
-  if (database->idHook.listener != 0) database->idHook.on_lost_name(database->idHook.listener, table);
+  if (database->idHook.listener != nullptr) database->idHook.on_lost_name(database->idHook.listener, table);
 }
 
 #endif

@@ -4,7 +4,7 @@
 // of readers into one range with the others: entry_vfs.cc relies on that.
 int rqlite_lock_wal(sqlite3 *database) {
   Wal *wal = wal_of(database);
-  if (wal == 0 || walLockExclusive(wal, 0, WAL_READ_LOCK(0)) != SQLITE_OK) return 0;
+  if (wal == nullptr || walLockExclusive(wal, 0, WAL_READ_LOCK(0)) != SQLITE_OK) return 0;
   if (walLockExclusive(wal, WAL_READ_LOCK(0), WAL_NREADER) == SQLITE_OK) return 1;
   walUnlockExclusive(wal, 0, WAL_READ_LOCK(0));
   return 0;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::election::{forget_leader, may_stand, ElectionTimeout, Lease, Takeover};
+use crate::election::{ElectionTimeout, Lease, Takeover, forget_leader, may_stand};
 use raft::INVALID_ID;
 
 fn timeouts(seed: u64) -> Vec<usize> {

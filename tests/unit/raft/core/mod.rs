@@ -6,8 +6,8 @@ mod storage;
 mod window;
 
 use crate::storage::LogTail;
-use raft::prelude::*;
 use raft::StateRole;
+use raft::prelude::*;
 
 pub const ELECTION_TICKS: u64 = 10;
 

@@ -192,7 +192,7 @@ export function makeField(column, old, {isReadOnly, hasDefault}) {
     } catch (error) {
       input.setCustomValidity("invalid");
       input.focus();
-      throw new Error(`${column.name}: ${/** @type {Error} */ (error).message}`);
+      throw new Error(`${column.name}: ${/** @type {Error} */ (error).message}`, {cause: error});
     }
   }
 

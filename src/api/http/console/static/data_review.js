@@ -194,6 +194,7 @@ export async function review() {
         if (error instanceof Rejection) await showRejection(error);
         throw new Error(
           `${/** @type {Error} */ (error).message}\n${stage.isSent ? UNKNOWN : "Nothing was stored."}`,
+          {cause: error},
         );
       } finally {
         body.disabled = stage.isSent;

@@ -72,6 +72,7 @@ async function send(texts, parameters, signal) {
     const reply = await to("/db/execute", [texts.join("\n;\n")]).catch((next) => {
       throw next.status === UNAUTHORIZED && failure.status === UNAUTHORIZED ? failure : next;
     });
+    // eslint-disable-next-line preserve-caught-error -- `failure` did not cause this error
     if (reply.results[0].error) throw new Error(reply.results[0].error);
     return {...reply, results: texts.map(() => ({}))};
   }

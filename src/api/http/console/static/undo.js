@@ -45,7 +45,7 @@ export async function sendUndo(path, signal = undefined) {
   } catch (failure) {
     if (failure.status > 0 && failure.status < SERVER_ERROR) throw failure;
     throw new Error(`${failure.message}\nThe undo is stored completely or not at all. ` +
-      "Check the list of writes before you repeat it.");
+      "Check the list of writes before you repeat it.", {cause: failure});
   }
 }
 

@@ -3,8 +3,8 @@
 use crate::storage::LogTail;
 use crate::window::Window;
 use protobuf::Message as _;
-use raft::prelude::*;
 use raft::StateRole;
+use raft::prelude::*;
 
 /// Borrowed bytes.
 #[repr(C)]
@@ -19,14 +19,16 @@ impl Slice {
         Slice { data: bytes.as_ptr(), len: bytes.len() }
     }
     pub unsafe fn as_slice(&self) -> &[u8] {
-        // An empty C++ view may hold a null pointer, which a Rust slice must not.
-        if self.len == 0 {
-            return &[];
+        unsafe {
+            // An empty C++ view may hold a null pointer, which a Rust slice must not.
+            if self.len == 0 {
+                return &[];
+            }
+            std::slice::from_raw_parts(self.data, self.len)
         }
-        std::slice::from_raw_parts(self.data, self.len)
     }
     pub unsafe fn to_vec(&self) -> Vec<u8> {
-        self.as_slice().to_vec()
+        unsafe { self.as_slice().to_vec() }
     }
 }
 
@@ -84,16 +86,18 @@ pub struct SnapshotView {
 
 impl SnapshotView {
     pub unsafe fn to_snapshot(&self) -> Snapshot {
-        let mut snapshot = Snapshot::default();
-        let metadata = snapshot.mut_metadata();
-        metadata.index = self.index;
-        metadata.term = self.term;
-        metadata
-            .mut_conf_state()
-            .merge_from_bytes(self.conf_state.as_slice())
-            .expect("a ConfState that this crate encoded");
-        snapshot.data = self.data.to_vec().into();
-        snapshot
+        unsafe {
+            let mut snapshot = Snapshot::default();
+            let metadata = snapshot.mut_metadata();
+            metadata.index = self.index;
+            metadata.term = self.term;
+            metadata
+                .mut_conf_state()
+                .merge_from_bytes(self.conf_state.as_slice())
+                .expect("a ConfState that this crate encoded");
+            snapshot.data = self.data.to_vec().into();
+            snapshot
+        }
     }
 }
 
@@ -117,16 +121,18 @@ impl EntryView {
         }
     }
     pub unsafe fn to_entry(&self) -> Entry {
-        let mut entry = Entry::default();
-        entry.index = self.index;
-        entry.term = self.term;
-        entry.set_entry_type(match self.kind {
-            0 => EntryType::EntryNormal,
-            1 => EntryType::EntryConfChange,
-            kind => panic!("entry {} has the unknown kind {}", self.index, kind),
-        });
-        entry.data = self.data.to_vec().into();
-        entry
+        unsafe {
+            let mut entry = Entry::default();
+            entry.index = self.index;
+            entry.term = self.term;
+            entry.set_entry_type(match self.kind {
+                0 => EntryType::EntryNormal,
+                1 => EntryType::EntryConfChange,
+                kind => panic!("entry {} has the unknown kind {}", self.index, kind),
+            });
+            entry.data = self.data.to_vec().into();
+            entry
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::storage::LogTail;
 use raft::prelude::*;
-use raft::{Raft, RawNode, StateRole, INVALID_ID};
+use raft::{INVALID_ID, Raft, RawNode, StateRole};
 
 /// Election timeouts from a seeded generator. When raft-rs resets its timer, it draws a timeout
 /// from the process's global generator, which no simulation could reproduce. So after each call
@@ -90,7 +90,9 @@ impl Lease {
         let elapsed = raft.election_elapsed as u64;
         // raft-rs's own check resets the counter. A check right after it would find no active
         // members.
-        let due = elapsed > 0 && elapsed % self.lease_ticks == 0 && elapsed + self.lease_ticks <= self.election_ticks;
+        let due = elapsed > 0
+            && elapsed.is_multiple_of(self.lease_ticks)
+            && elapsed + self.lease_ticks <= self.election_ticks;
         if raft.state != StateRole::Leader || !due {
             return;
         }

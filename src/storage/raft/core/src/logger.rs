@@ -1,7 +1,7 @@
 //! Passes raft-rs's log lines to the driver, as text.
 
 use crate::abi::{Slice, WriteLog};
-use slog::{Drain, Key, Level, Logger, OwnedKVList, Record, Serializer, KV};
+use slog::{Drain, KV, Key, Level, Logger, OwnedKVList, Record, Serializer};
 use std::fmt::{Arguments, Write};
 
 struct ToCallback {

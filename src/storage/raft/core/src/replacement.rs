@@ -10,7 +10,7 @@
 //! need this follower to commit more.
 
 use raft::prelude::*;
-use raft::{StateRole, INVALID_INDEX};
+use raft::{INVALID_INDEX, StateRole};
 
 const HEARTBEATS_MAX: u64 = 4;
 

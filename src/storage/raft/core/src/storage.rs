@@ -243,10 +243,10 @@ impl LogTail {
     /// Appends `entries`. They replace all existing entries from their first index on.
     pub fn append(&self, entries: &[Entry]) {
         let mut inner = self.inner();
-        if let Some(first) = entries.first() {
-            if first.index <= inner.last {
-                inner.truncate(first.index);
-            }
+        if let Some(first) = entries.first()
+            && first.index <= inner.last
+        {
+            inner.truncate(first.index);
         }
         for entry in entries {
             inner.push(entry);
