@@ -1,6 +1,7 @@
 #include "api/hrana/cursor_read.h"
 
 #include <cstddef>
+#include <functional>
 #include <span>
 #include <utility>
 
@@ -51,7 +52,7 @@ class CursorSink final : public execution::QuerySink {
     return !client_.gone.stop_requested() && !client_.reply->stop_switch().is_on() &&
            clock_.now() < deadline_;
   }
-  bool post(UniqueFunction<void()> work) override {
+  bool post(std::move_only_function<void()> work) override {
     client_.reply->post(std::move(work));
     return true;
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -120,7 +121,7 @@ void drop_large_results(RequestResult& result) {
 class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
  public:
   PipelineRun(std::shared_ptr<Database> database, Client client, StreamState state,
-              std::vector<Request> requests, UniqueFunction<void(Outcome)> then)
+              std::vector<Request> requests, std::move_only_function<void(Outcome)> then)
       : database_(std::move(database)),
         stream_(*database_, std::move(client), std::move(state),
                 std::ranges::any_of(requests, closes_stream)),
@@ -457,7 +458,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
   const std::shared_ptr<Database> database_;
   Stream stream_;
   std::vector<Request> requests_;
-  const UniqueFunction<void(Outcome)> then_;
+  std::move_only_function<void(Outcome)> then_;
 
   std::size_t current_ = 0;                         // of the requests
   std::pair<std::size_t, std::size_t> next_write_;  // its request and step
@@ -470,7 +471,7 @@ class PipelineRun final : public std::enable_shared_from_this<PipelineRun> {
 }  // namespace
 
 void run(std::shared_ptr<Database> database, Client client, StreamState state,
-         std::vector<Request> requests, UniqueFunction<void(Outcome)> then) {
+         std::vector<Request> requests, std::move_only_function<void(Outcome)> then) {
   std::make_shared<PipelineRun>(std::move(database), std::move(client), std::move(state),
                                 std::move(requests), std::move(then))
       ->go_on();

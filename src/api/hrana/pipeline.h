@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -7,7 +8,6 @@
 #include "api/hrana/request.h"
 #include "api/hrana/result.h"
 #include "api/hrana/stream.h"
-#include "common/base/unique_function.h"
 
 namespace rqlite::hrana {
 
@@ -26,6 +26,6 @@ struct Outcome {
 // Calls `then` once. All happens on the thread of Database::post(), and `database` is kept until
 // then.
 void run(std::shared_ptr<Database> database, Client client, StreamState state,
-         std::vector<Request> requests, UniqueFunction<void(Outcome)> then);
+         std::vector<Request> requests, std::move_only_function<void(Outcome)> then);
 
 }  // namespace rqlite::hrana

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -358,12 +359,12 @@ void SocketSession::keep_pragma_of(const OpenStream& stream) {
   keeps_foreign_keys_off_ = foreign_keys == false && stream.ran_one_statement;
 }
 
-void SocketSession::close_stream(const Shared& stream, UniqueFunction<void()> then) {
+void SocketSession::close_stream(const Shared& stream, std::move_only_function<void()> then) {
   if (stream->state.mode != StreamState::Mode::kOpen) return then();
   std::vector<Request> requests{{Request::Type::kClose}};
   run(server_->database(), stream->client, std::exchange(stream->state, {}), std::move(requests),
       [self = shared_from_this(), then = std::move(then)](const Outcome&) mutable {
-        self->server_->post([self, then = std::move(then)] { then(); });
+        self->server_->post([self, then = std::move(then)] mutable { then(); });
       });
 }
 

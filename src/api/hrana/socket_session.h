@@ -16,7 +16,6 @@
 #include "api/hrana/request.h"
 #include "api/hrana/stream.h"
 #include "common/base/bytes.h"
-#include "common/base/unique_function.h"
 #include "common/net/websocket.h"
 
 namespace rqlite::hrana {
@@ -49,11 +48,12 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
    public:
     virtual ~Server() = default;
     // Calls `then` with the next message, or with nullopt if no more will come.
-    virtual void receive(UniqueFunction<void(std::optional<Incoming>)> then) = 0;
+    virtual void receive(std::move_only_function<void(std::optional<Incoming>)> then) = 0;
     // As in net::WebSocket.
-    virtual void send(Bytes text, UniqueFunction<void()> then) = 0;
+    virtual void send(Bytes text, std::move_only_function<void()> then) = 0;
     virtual void close(net::WebSocket::CloseCode code, std::string_view reason) = 0;
-    virtual void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) = 0;
+    virtual void post_after(std::chrono::milliseconds delay,
+                            std::move_only_function<void()> work) = 0;
     // Sets the credentials for authorize(); nullopt: those of the handshake.
     virtual void set_token(const std::optional<std::string>& token) = 0;
     // Calls `then` with what the user may do now; nullopt: not even query.
@@ -63,7 +63,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
     // Counts memory of the node until the result is released.
     virtual std::shared_ptr<void> hold_memory(std::size_t bytes) = 0;
     // From any thread.
-    virtual void post(UniqueFunction<void()> work) = 0;
+    virtual void post(std::move_only_function<void()> work) = 0;
   };
 
   // Each request begins with `foreign_keys`, if that is set.
@@ -120,7 +120,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   Bytes fetch(const Job& job);
   void release(Cursor& cursor);
   void keep_pragma_of(const OpenStream& stream);
-  void close_stream(const Shared& stream, UniqueFunction<void()> then);
+  void close_stream(const Shared& stream, std::move_only_function<void()> then);
   // Sends the response to a message of `bytes`, and lets its stream, if any, go on.
   void respond(const Shared& stream, std::size_t bytes, Bytes response);
 

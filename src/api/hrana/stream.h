@@ -13,7 +13,6 @@
 #include "api/hrana/request.h"
 #include "api/hrana/result.h"
 #include "common/base/bytes.h"
-#include "common/base/unique_function.h"
 #include "common/sql/control.h"
 #include "services/requests/requests.h"
 #include "services/requests/statements.h"
@@ -41,7 +40,7 @@ class Database {
   // Whether the cluster has level 4, and so scripts, the write lock, and all fields of a baton.
   [[nodiscard]] virtual bool has_fourth_level() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
-  virtual void post(UniqueFunction<void()> work) = 0;
+  virtual void post(std::move_only_function<void()> work) = 0;
 };
 
 // How long a client's PRAGMA foreign_keys is sure to last.

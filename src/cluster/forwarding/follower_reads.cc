@@ -77,7 +77,7 @@ void FollowerReads::end(const std::shared_ptr<Round>& round, bool is_current) {
     if (!is_current) missed_ = std::max(missed_, round->index);
     if (round->index == raft::Index()) paused_until_ = clock_.now() + kPause;
   }
-  for (const Then& then : reads) then(is_current);
+  for (Then& then : reads) then(is_current);
 }
 
 }  // namespace rqlite::forwarding

@@ -9,7 +9,6 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "common/base/scheduler.h"
-#include "common/base/unique_function.h"
 #include "storage/raft/types.h"
 
 namespace rqlite::forwarding {
@@ -38,7 +37,8 @@ class FollowerReads {
     [[nodiscard]] virtual bool is_healthy_follower() = 0;
     // Both call `then` once, on any thread, and fail some time after kWaitMax.
     virtual void ask_read_index(OnIndex then) = 0;
-    virtual void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) = 0;
+    virtual void when_applied(raft::Index index,
+                              std::move_only_function<void(const Status&)> then) = 0;
     [[nodiscard]] virtual raft::Index applied_index() = 0;
   };
 
@@ -52,7 +52,7 @@ class FollowerReads {
   // Calls `then` once, within kWaitMax, on a thread that must neither block nor run SQL. True: this
   // node has applied all that was committed before this call, so a read at level none is
   // linearizable.
-  using Then = UniqueFunction<void(bool is_current)>;
+  using Then = std::move_only_function<void(bool is_current)>;
   void catch_up(Then then) EXCLUDES(mutex_);
 
  private:

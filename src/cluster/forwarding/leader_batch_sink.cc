@@ -92,15 +92,15 @@ void LeaderBatchSink::ask(const replica::Leader& leader, net::Call call, Answere
     id = next_id_++;
     sent_[id].to = leader.id;
   }
-  net::CallHandle handle =
-      client_.fetch(std::move(call), kBatchAnswerBytesMax,
-                    [this, id, answered = std::move(answered)](const net::CallResult& result) {
-                      {
-                        MutexLock lock(mutex_);
-                        sent_.erase(id);
-                      }
-                      answered(outcome_in(result, peer::decode_batch_results));
-                    });
+  net::CallHandle handle = client_.fetch(
+      std::move(call), kBatchAnswerBytesMax,
+      [this, id, answered = std::move(answered)](const net::CallResult& result) mutable {
+        {
+          MutexLock lock(mutex_);
+          sent_.erase(id);
+        }
+        answered(outcome_in(result, peer::decode_batch_results));
+      });
   {
     MutexLock lock(mutex_);
     const auto sent = sent_.find(id);

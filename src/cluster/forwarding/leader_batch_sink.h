@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,7 +10,6 @@
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/mutex.h"
 #include "common/base/result.h"
-#include "common/base/unique_function.h"
 #include "common/net/client.h"
 #include "storage/replica/members/cluster_view.h"
 #include "storage/replica/write.h"
@@ -56,7 +56,7 @@ class LeaderBatchSink final : public replica::BatchSink {
   void ask_leader(const std::optional<replica::Leader>& leader, net::Call call,
                   std::unique_ptr<replica::WriteCallback> callback) EXCLUDES(mutex_);
   // `call` has no address yet.
-  using Answered = UniqueFunction<void(Result<peer::BatchResults>)>;
+  using Answered = std::move_only_function<void(Result<peer::BatchResults>)>;
   void ask(const replica::Leader& leader, net::Call call, Answered answered) EXCLUDES(mutex_);
 
   // Whether the heir has said that it leads. If not, asks it, and another one next time. The batch

@@ -1,5 +1,6 @@
 #include "cluster/port/cluster.h"
 
+#include <functional>
 #include <set>
 #include <utility>
 
@@ -491,7 +492,7 @@ void Cluster::ask_read_index(forwarding::FollowerReads::OnIndex then) {
   forwarding::fetch_read_index(client_, to->member.raft_address, headers(), std::move(then));
 }
 
-void Cluster::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
+void Cluster::when_applied(raft::Index index, std::move_only_function<void(const Status&)> then) {
   store_.load()->database().when_readable(index, forwarding::FollowerReads::kWaitMax,
                                           std::move(then));
 }

@@ -171,7 +171,7 @@ class Cluster final : private peer::RaftTransport::Listener,
 
   bool is_healthy_follower() override;
   void ask_read_index(forwarding::FollowerReads::OnIndex then) override;
-  void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) override;
+  void when_applied(raft::Index index, std::move_only_function<void(const Status&)> then) override;
   raft::Index applied_index() override;
 
   [[nodiscard]] peer::Routes early_routes();

@@ -1,5 +1,6 @@
 #include "common/base/worker.h"
 
+#include <functional>
 #include <utility>
 
 #include "common/base/pause.h"
@@ -17,7 +18,7 @@ Worker::~Worker() {
   thread_.join();
 }
 
-void Worker::post(UniqueFunction<void()> work) {
+void Worker::post(std::move_only_function<void()> work) {
   {
     MutexLock lock(mutex_);
     waiting_.push_back(std::move(work));
@@ -37,14 +38,14 @@ void Worker::finish() {
 }
 
 void Worker::run() {
-  while (UniqueFunction<void()> work = next()) work();
+  while (std::move_only_function<void()> work = next()) work();
 }
 
-UniqueFunction<void()> Worker::next() {
+std::move_only_function<void()> Worker::next() {
   MutexLock lock(mutex_);
   while (waiting_.empty() && !stopping_) changed_.wait(mutex_);
   if (waiting_.empty()) return {};
-  UniqueFunction<void()> work = std::move(waiting_.front());
+  std::move_only_function<void()> work = std::move(waiting_.front());
   waiting_.pop_front();
   return work;
 }

@@ -1,11 +1,11 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <string>
 
 #include "common/base/mutex.h"
 #include "common/base/thread.h"
-#include "common/base/unique_function.h"
 
 namespace rqlite {
 
@@ -13,14 +13,14 @@ namespace rqlite {
 class Executor {
  public:
   virtual ~Executor() = default;
-  virtual void post(UniqueFunction<void()> work) = 0;
+  virtual void post(std::move_only_function<void()> work) = 0;
 };
 
 // Runs the work before post() returns: for tests and simulations, which need a reproducible order,
 // and for callers that need nothing to run concurrently.
 class InlineExecutor final : public Executor {
  public:
-  void post(UniqueFunction<void()> work) override { work(); }
+  void post(std::move_only_function<void()> work) override { work(); }
 };
 
 // An Executor with its own thread. The destructor runs all posted work, then joins the thread. The
@@ -30,19 +30,19 @@ class Worker final : public Executor {
   explicit Worker(std::string name);
   ~Worker() override;
 
-  void post(UniqueFunction<void()> work) override EXCLUDES(mutex_);
+  void post(std::move_only_function<void()> work) override EXCLUDES(mutex_);
   // Blocks until everything posted before has run.
   void finish() EXCLUDES(mutex_);
 
  private:
   void run() EXCLUDES(mutex_);
   // Blocks until there is work. Returns an empty function when the thread should stop.
-  UniqueFunction<void()> next() EXCLUDES(mutex_);
+  std::move_only_function<void()> next() EXCLUDES(mutex_);
 
   const std::string name_;
   Mutex mutex_;
   CondVar changed_;  // work arrived, or stopping_ was set
-  std::deque<UniqueFunction<void()>> waiting_ GUARDED_BY(mutex_);
+  std::deque<std::move_only_function<void()>> waiting_ GUARDED_BY(mutex_);
   bool has_started_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
 

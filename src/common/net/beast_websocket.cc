@@ -6,6 +6,7 @@
 #include <boost/beast/websocket/stream.hpp>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -33,7 +34,7 @@ constexpr std::size_t kReasonBytesMax = 123;
 class SocketStream {
  public:
   using executor_type = asio::any_io_executor;
-  using Handler = UniqueFunction<void(ErrorCode, std::size_t)>;
+  using Handler = std::move_only_function<void(ErrorCode, std::size_t)>;
 
   SocketStream(std::unique_ptr<Socket> socket, Bytes received)
       : socket_(std::move(socket)), received_(std::move(received)), linger_(socket_->executor()) {}
@@ -60,12 +61,12 @@ class SocketStream {
 
   // Ends our side, and discards what still arrives: to close with unread bytes would reset the
   // connection before the client has the close frame.
-  void tear_down(UniqueFunction<void(ErrorCode)> then) {
+  void tear_down(std::move_only_function<void(ErrorCode)> then) {
     linger_.expires_after(kCloseTimeout);
     linger_.async_wait([socket = std::weak_ptr(socket_)](const ErrorCode& cancelled) {
       if (const auto still = socket.lock(); still && !cancelled) still->close();
     });
-    const auto kept = std::make_shared<UniqueFunction<void(ErrorCode)>>(std::move(then));
+    const auto kept = std::make_shared<std::move_only_function<void(ErrorCode)>>(std::move(then));
     socket_->async_end([this, kept](const ErrorCode&, std::size_t) { discard_input(kept); });
   }
   void close() { socket_->close(); }
@@ -75,7 +76,7 @@ class SocketStream {
 
  private:
   void finish_later(Handler then, std::size_t bytes) {
-    asio::post(get_executor(), [then = std::move(then), bytes] { then({}, bytes); });
+    asio::post(get_executor(), [then = std::move(then), bytes] mutable { then({}, bytes); });
   }
   void read(asio::mutable_buffer to, Handler then) {
     if (to.size() > 0 && received_.empty()) return socket_->async_read_some(to, std::move(then));
@@ -88,7 +89,7 @@ class SocketStream {
       return finish_later(std::move(then), gathered_.size());
     socket_->async_write_some(asio::buffer(gathered_), std::move(then));
   }
-  void discard_input(const std::shared_ptr<UniqueFunction<void(ErrorCode)>>& then) {
+  void discard_input(const std::shared_ptr<std::move_only_function<void(ErrorCode)>>& then) {
     received_.resize(kMessagePieceBytes);
     socket_->async_read_some(asio::buffer(received_),
                              [this, then](const ErrorCode& error, std::size_t) {
@@ -141,7 +142,8 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
         });
   }
 
-  void receive(const Limit& limit, UniqueFunction<void(std::optional<Bytes>)> then) override {
+  void receive(const Limit& limit,
+               std::move_only_function<void(std::optional<Bytes>)> then) override {
     on_message_ = std::move(then);
     if (!is_receiving_) return stop_receiving();
     stream_.read_message_max(limit.bytes);
@@ -150,7 +152,7 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
     read_piece();
   }
 
-  void send(Bytes text, UniqueFunction<void()> then) override {
+  void send(Bytes text, std::move_only_function<void()> then) override {
     if (is_closing_) return asio::post(executor_, std::move(then));
     Outgoing& added = outgoing_.emplace_back(std::move(text), std::move(then), budget_);
     if (added.text.size() >= kUncountedMessageBytes) added.share.hold(added.text.size());
@@ -168,9 +170,9 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
     if (outgoing_.empty()) write_next();
   }
 
-  void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) override {
+  void post_after(std::chrono::milliseconds delay, std::move_only_function<void()> work) override {
     const auto timer = std::make_shared<asio::steady_timer>(executor_, delay);
-    timer->async_wait([timer, work = std::move(work)](const ErrorCode&) { work(); });
+    timer->async_wait([timer, work = std::move(work)](const ErrorCode&) mutable { work(); });
   }
 
   void stop_receiving() override {
@@ -179,11 +181,11 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
 
  private:
   struct Outgoing {
-    Outgoing(Bytes text_, UniqueFunction<void()> then_, MemoryBudget& budget)
+    Outgoing(Bytes text_, std::move_only_function<void()> then_, MemoryBudget& budget)
         : text(std::move(text_)), then(std::move(then_)), share(budget) {}
 
     Bytes text;
-    UniqueFunction<void()> then;
+    std::move_only_function<void()> then;
     MemoryBudget::Share share;
   };
 
@@ -246,7 +248,7 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
   }
 
   void on_written(const ErrorCode& error) {
-    const UniqueFunction<void()> then = std::move(outgoing_.front().then);
+    std::move_only_function<void()> then = std::move(outgoing_.front().then);
     outgoing_.pop_front();
     write_next();
     if (error) end_input();
@@ -259,7 +261,7 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
   MemoryBudget& budget_;
 
   bool is_receiving_ = true;
-  UniqueFunction<void(std::optional<Bytes>)> on_message_;
+  std::move_only_function<void(std::optional<Bytes>)> on_message_;
   std::array<char, kMessagePieceBytes> piece_{};
   Bytes message_;                   // so far
   std::size_t step_end_bytes_ = 0;  // at this size, the client gets more time

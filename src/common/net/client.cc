@@ -38,7 +38,7 @@ class Collector final : public Receiver {
   }
 
  private:
-  const Client::Done done_;
+  Client::Done done_;
   ClientResponse response_;
 };
 

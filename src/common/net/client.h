@@ -11,7 +11,6 @@
 #include "common/base/bytes.h"
 #include "common/base/result.h"
 #include "common/base/scheduler.h"
-#include "common/base/unique_function.h"
 #include "common/net/header_fields.h"
 
 namespace rqlite::net {
@@ -170,7 +169,7 @@ class Client final : public Scheduler {
   // thread.
   CallHandle call(Call call, std::shared_ptr<Receiver> receiver);
   // Starts a call and collects the response, whose body may have at most `bytes_max` bytes.
-  using Done = UniqueFunction<void(CallResult)>;
+  using Done = std::move_only_function<void(CallResult)>;
   CallHandle fetch(Call call, std::size_t bytes_max, Done done);
   // The same, but blocks until the call has ended. Must not run on the client's thread.
   CallResult fetch(Call call, std::size_t bytes_max);

@@ -2,6 +2,7 @@
 
 #include <boost/asio/dispatch.hpp>
 #include <boost/asio/post.hpp>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -159,9 +160,11 @@ void ConnectionReply::upgrade(std::string protocol,
   });
 }
 
-void ConnectionReply::post(UniqueFunction<void()> work) { loop_.post(this, std::move(work)); }
+void ConnectionReply::post(std::move_only_function<void()> work) {
+  loop_.post(this, std::move(work));
+}
 
-void ConnectionReply::post_long(UniqueFunction<void()> work) {
+void ConnectionReply::post_long(std::move_only_function<void()> work) {
   asio::post(large_loop_.io(), std::move(work));
 }
 

@@ -74,8 +74,8 @@ class ConnectionReply final : public Reply, public std::enable_shared_from_this<
   void send_events(Response head, std::shared_ptr<EventStream> events) override;
   void upgrade(std::string protocol, std::vector<std::pair<std::string_view, std::string>> headers,
                Takeover then) override;
-  void post(UniqueFunction<void()> work) override;
-  void post_long(UniqueFunction<void()> work) override;
+  void post(std::move_only_function<void()> work) override;
+  void post_long(std::move_only_function<void()> work) override;
   void send_after(std::chrono::nanoseconds delay, LateResponse make) override;
   void on_gone(std::function<void()> gone) override;
 

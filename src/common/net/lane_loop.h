@@ -3,9 +3,8 @@
 #include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <functional>
 #include <utility>
-
-#include "common/base/unique_function.h"
 
 namespace rqlite::net {
 
@@ -45,7 +44,7 @@ class LaneLoop {
 
  private:
   std::atomic<const void*> held_reply_{nullptr};  // only compared: it may be destroyed
-  UniqueFunction<void()> held_;                   // touched only by the lane's thread
+  std::move_only_function<void()> held_;          // touched only by the lane's thread
   boost::asio::io_context io_{1};  // last: it destroys the last replies, which post tasks
 };
 

@@ -13,7 +13,6 @@
 
 #include "common/base/bytes.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "common/net/parameters.h"
 
 namespace rqlite::net {
@@ -152,9 +151,9 @@ class Reply {
                        std::vector<std::pair<std::string_view, std::string>> headers,
                        Takeover then) = 0;
   // Queues `work` for the connection's thread.
-  virtual void post(UniqueFunction<void()> work) = 0;
+  virtual void post(std::move_only_function<void()> work) = 0;
   // Queues `work` for a thread where it may take long, such as formatting a large result.
-  virtual void post_long(UniqueFunction<void()> work) = 0;
+  virtual void post_long(std::move_only_function<void()> work) = 0;
   // If no response was sent within `delay`, calls `make` and sends its result, if any. Call this at
   // most once, or again from `make`, on the connection's thread, which is the one that calls the
   // handler.

@@ -13,7 +13,6 @@
 #include "common/base/bytes.h"
 #include "common/base/memory_budget.h"
 #include "common/base/mutex.h"
-#include "common/base/unique_function.h"
 #include "common/net/message.h"
 
 namespace rqlite::net {
@@ -42,13 +41,15 @@ class WebSocket {
 
   virtual ~WebSocket() = default;
   // Calls `then` with the next message, or with nullopt if no more will come. One call at a time.
-  virtual void receive(const Limit& limit, UniqueFunction<void(std::optional<Bytes>)> then) = 0;
+  virtual void receive(const Limit& limit,
+                       std::move_only_function<void(std::optional<Bytes>)> then) = 0;
   // Calls `then` when the message is written or dropped.
-  virtual void send(Bytes text, UniqueFunction<void()> then) = 0;
+  virtual void send(Bytes text, std::move_only_function<void()> then) = 0;
   // Closes after the messages so far. Only the first call counts. `reason` may be shortened.
   virtual void close(CloseCode code, std::string_view reason) = 0;
   // Runs `work` after `delay`, even if the socket has closed.
-  virtual void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) = 0;
+  virtual void post_after(std::chrono::milliseconds delay,
+                          std::move_only_function<void()> work) = 0;
   // Makes receive() report that no more will come. Sending still works.
   virtual void stop_receiving() = 0;
 };

@@ -30,8 +30,10 @@ class WrappedReply : public Reply {
                Takeover then) override {
     reply_->upgrade(std::move(protocol), std::move(headers), std::move(then));
   }
-  void post(UniqueFunction<void()> work) override { reply_->post(std::move(work)); }
-  void post_long(UniqueFunction<void()> work) override { reply_->post_long(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { reply_->post(std::move(work)); }
+  void post_long(std::move_only_function<void()> work) override {
+    reply_->post_long(std::move(work));
+  }
   void send_after(std::chrono::nanoseconds delay, LateResponse make) override {
     reply_->send_after(delay, std::move(make));
   }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <string>
@@ -11,7 +12,6 @@
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/base/thread.h"
-#include "common/base/unique_function.h"
 #include "services/history/progress.h"
 
 namespace rqlite::history {
@@ -43,7 +43,7 @@ class Jobs {
     Progress::Report progress;
     Nanos age{0};
   };
-  using Work = UniqueFunction<void(std::uint64_t id)>;
+  using Work = std::move_only_function<void(std::uint64_t id)>;
 
   explicit Jobs(const Clock& clock) : clock_(clock) {}
   ~Jobs();

@@ -1,6 +1,7 @@
 #include "services/history/service.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "common/base/check.h"
 #include "common/base/disk_space.h"
@@ -87,7 +88,7 @@ void Service::join() {
 
 Status Service::submit(std::string description, std::string user,
                        std::shared_ptr<Progress> progress, Job job, Jobs::Lane lane) {
-  auto work = [this, progress, lane, job = std::move(job)](std::uint64_t id) {
+  auto work = [this, progress, lane, job = std::move(job)](std::uint64_t id) mutable {
     // A replay must not take the space of the history that it reads. It fails with its own error
     // before a sweep would cancel it.
     const TransientWork transient(
@@ -100,9 +101,9 @@ Status Service::submit(std::string description, std::string user,
                       std::move(work));
 }
 
-void Service::sweep(UniqueFunction<void()> then) {
+void Service::sweep(std::move_only_function<void()> then) {
   // Not on the thread `history`: deleting a large file takes seconds.
-  sweeper_.post([this, then = std::move(then)] {
+  sweeper_.post([this, then = std::move(then)] mutable {
     jobs_.cancel_before_erasure(recorder_.report().erased_index);
     if (!states_.empty())
       states_.sweep(DiskSpace(files_, options_.directory).fits(DiskSpace::Use::kHistory));

@@ -11,7 +11,6 @@
 #include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
-#include "common/base/unique_function.h"
 #include "common/base/worker.h"
 #include "services/history/catalog.h"
 #include "services/history/jobs.h"
@@ -68,7 +67,7 @@ class Service {
     bool may_open_;
     bool has_missed_ = false;
   };
-  using Job = UniqueFunction<void(Context&)>;
+  using Job = std::move_only_function<void(Context&)>;
 
   struct Options {
     std::string directory;  // the data directory
@@ -96,7 +95,7 @@ class Service {
 
   // Cancels the jobs, and deletes the past states, that must not stay. Does not block. The service
   // does that by itself about once a second. `then` is called on its thread.
-  void sweep(UniqueFunction<void()> then);
+  void sweep(std::move_only_function<void()> then);
 
   // Ends the thread `history`, so that no more snapshots are requested, and cancels all jobs.
   void stop();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -8,7 +9,6 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "storage/command/result.h"
 #include "storage/raft/types.h"
 
@@ -42,7 +42,7 @@ struct Arrival {
   TimePoint deadline;              // for its wait for space
   // Gets the request's number, or why the queue has refused it: kFull, kTooLarge or kUnavailable.
   // Called once, perhaps after the waiter. Must not block.
-  UniqueFunction<void(const Result<std::uint64_t>&)> on_decision;
+  std::move_only_function<void(const Result<std::uint64_t>&)> on_decision;
   Original original = {};  // is updated when the request is settled
 };
 

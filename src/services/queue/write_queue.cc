@@ -456,7 +456,7 @@ void WriteQueue::admit_and_expire() {
       decided.emplace_back(std::move(next), number);
     }
   }
-  for (const auto& [entry, decision] : decided) entry.arrival.on_decision(decision);
+  for (auto& [entry, decision] : decided) entry.arrival.on_decision(decision);
 }
 
 Status WriteQueue::queue_is_full() const {
@@ -477,7 +477,7 @@ void WriteQueue::refuse_new() {
     refused = admissions_.take_all();
     counts_.refused_stopping += refused.size();
   }
-  for (const AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
+  for (AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
   send_due();
 }
 
@@ -558,7 +558,7 @@ WriteQueue::Left WriteQueue::tell_rest(bool is_spooled) {
     for (auto& [number, waiter] : std::exchange(waiters_, {}))
       rest.push_back({number, {}, std::move(waiter)});
   }
-  for (const AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
+  for (AdmissionQueue::Entry& each : refused) each.arrival.on_decision(shutting_down());
   for (const auto& [number, each] : settling) each.settled();
   // The next start applies persisted requests, if this one has not.
   const Status stored(Code::kUnknown,

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -82,10 +83,10 @@ class WholeResult final : public Client {
  public:
   WholeResult(Requests::Then then, std::function<bool()> is_wanted, const Requests::Lock& lock)
       : then_(std::move(then)), is_wanted_(std::move(is_wanted)), lock_(lock) {}
-  void before_write(UniqueFunction<void()> write) override {
+  void before_write(std::move_only_function<void()> write) override {
     if (!lock_) return write();
     // `write` keeps this object alive.
-    lock_([this, write = std::move(write)](std::shared_ptr<const void> held) {
+    lock_([this, write = std::move(write)](std::shared_ptr<const void> held) mutable {
       held_ = std::move(held);
       write();
     });
@@ -101,7 +102,7 @@ class WholeResult final : public Client {
       then(Requests::Response{outcome->index, std::move(outcome->results.front())});
     });
   }
-  void post(UniqueFunction<void()> work) override { work(); }
+  void post(std::move_only_function<void()> work) override { work(); }
 
  private:
   Requests::Then then_;

@@ -9,7 +9,6 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/base/unique_function.h"
 #include "storage/command/result.h"
 #include "storage/execution/query.h"
 #include "storage/raft/types.h"
@@ -33,7 +32,7 @@ class Requests {
     // If set, a read on this node calls it now and then, on any thread, and ends after false.
     std::function<bool()> is_wanted = nullptr;
     // Runs work on the client's thread. Without it, a follower forwards linearizable reads.
-    std::function<void(UniqueFunction<void()>)> post = nullptr;
+    std::function<void(std::move_only_function<void()>)> post = nullptr;
     std::stop_token client_gone = {};  // ends a read, here or on the leader
   };
   struct Response {
@@ -58,7 +57,7 @@ class Requests {
 
   // Calls its argument, on any thread, once a write may begin. The write keeps what that is given
   // until it has ended.
-  using Lock = std::function<void(UniqueFunction<void(std::shared_ptr<const void>)>)>;
+  using Lock = std::function<void(std::move_only_function<void(std::shared_ptr<const void>)>)>;
   // Makes the writes of run() take `lock` on the leader, except for replayed ones. Call it before
   // any other method.
   void set_write_lock(Lock lock) { write_lock_ = std::move(lock); }

@@ -5,7 +5,6 @@
 #include <optional>
 #include <stop_token>
 
-#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/execution/query.h"
 #include "storage/replica/write.h"
@@ -26,9 +25,9 @@ class Client {
   // Tells when the client disconnects. Call it on the client's thread.
   virtual std::stop_token watch() { return {}; }
   // Calls `write`, on any thread, once the request may be written.
-  virtual void before_write(UniqueFunction<void()> write) { write(); }
+  virtual void before_write(std::move_only_function<void()> write) { write(); }
   // Runs `work` on the client's thread, where a short read runs, too.
-  virtual void post(UniqueFunction<void()> work) = 0;
+  virtual void post(std::move_only_function<void()> work) = 0;
 };
 
 // Whether the user of the request in `batch` may only read. It must never occupy the writer.

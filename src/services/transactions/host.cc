@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -132,7 +133,7 @@ Turns::Id Host::new_id() {
   return next_id_++;
 }
 
-void Host::share_lock(UniqueFunction<void(std::shared_ptr<const void>)> then) {
+void Host::share_lock(std::move_only_function<void(std::shared_ptr<const void>)> then) {
   const Turns::Id id = new_id();
   const auto waiter = std::make_shared<decltype(then)>(std::move(then));
   take_lock(id, WriteLock::Mode::kShared, [this, id, waiter](const Status&) {

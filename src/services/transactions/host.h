@@ -15,7 +15,6 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "common/base/scheduler.h"
-#include "common/base/unique_function.h"
 #include "services/requests/requests.h"
 #include "services/transactions/branch_pool.h"
 #include "services/transactions/call.h"
@@ -56,7 +55,7 @@ class Host {
     virtual void take_view(execution::Level level, OnView then) = 0;
     [[nodiscard]] virtual raft::Index applied_index() = 0;
     // Calls `work` on a thread that may block, or with the reason why there is none.
-    virtual void run(UniqueFunction<void(const Status&)> work) = 0;
+    virtual void run(std::move_only_function<void(const Status&)> work) = 0;
     // Has the leader put `request` into the log, once.
     virtual void commit(Bytes request, requests::Requests::Then then) = 0;
   };
@@ -90,7 +89,7 @@ class Host {
 
   // For a single write of a libSQL client: see requests::Requests::Lock. If it waits in vain, it
   // goes on without the lock.
-  void share_lock(UniqueFunction<void(std::shared_ptr<const void>)> then) EXCLUDES(mutex_);
+  void share_lock(std::move_only_function<void(std::shared_ptr<const void>)> then) EXCLUDES(mutex_);
 
   // Stops running statements, and refuses later ones.
   void close() EXCLUDES(mutex_);

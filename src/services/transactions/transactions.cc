@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -158,12 +159,13 @@ void Transactions::take_view(execution::Level level, OnView then) {
 
 raft::Index Transactions::applied_index() { return node_.database.applied_index(); }
 
-void Transactions::run(UniqueFunction<void(const Status&)> work) {
-  node_.database.on_reader([work = std::move(work)](Result<execution::ReaderPool::Reader> reader) {
-    // Only the thread is needed, so the connection goes back at once.
-    const Status status = decltype(reader)(std::move(reader)).status();
-    work(status);
-  });
+void Transactions::run(std::move_only_function<void(const Status&)> work) {
+  node_.database.on_reader(
+      [work = std::move(work)](Result<execution::ReaderPool::Reader> reader) mutable {
+        // Only the thread is needed, so the connection goes back at once.
+        const Status status = decltype(reader)(std::move(reader)).status();
+        work(status);
+      });
 }
 
 void Transactions::commit(Bytes request, requests::Requests::Then then) {

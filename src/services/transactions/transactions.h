@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "cluster/forwarding/forwarder.h"
@@ -52,7 +53,7 @@ class Transactions final : private Host::Dependencies {
 
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;
-  void run(UniqueFunction<void(const Status&)> work) override;
+  void run(std::move_only_function<void(const Status&)> work) override;
   void commit(Bytes request, requests::Requests::Then then) override;
 
   const Node node_;

@@ -2,13 +2,13 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "storage/raft/types.h"
 #include "storage/sqlite/error.h"
 #include "storage/sqlite/statement.h"
@@ -67,7 +67,7 @@ class QuerySink {
   virtual bool is_wanted() { return true; }
   // Runs `work` on the client's thread, after its queued work; a short read continues there.
   // Returns false, without running it, if that is not possible.
-  virtual bool post([[maybe_unused]] UniqueFunction<void()> work) { return false; }
+  virtual bool post([[maybe_unused]] std::move_only_function<void()> work) { return false; }
 
   // The query has ended. On an error the whole request failed: discard all results. `index` is that
   // of the query's own log entry, if it had one.

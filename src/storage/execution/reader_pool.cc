@@ -63,7 +63,7 @@ void ReaderPool::close() {
     all.splice(all.end(), ended_);
   }
   changed_.notify_all();
-  for (const Job& job : waiting) job(closed());
+  for (Job& job : waiting) job(closed());
   all.clear();  // joins
   while (true) {
     Threads ended;

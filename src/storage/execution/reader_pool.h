@@ -18,7 +18,6 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
-#include "common/base/unique_function.h"
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
@@ -85,7 +84,7 @@ class ReaderPool {
   };
 
   // A read; called with a reader, or with the reason why there is none.
-  using Job = UniqueFunction<void(Result<Reader>)>;
+  using Job = std::move_only_function<void(Result<Reader>)>;
 
   explicit ReaderPool(Options options)
       : options_(std::move(options)), foreign_keys_(options_.connection.foreign_keys) {}

@@ -1,5 +1,7 @@
 #include "storage/replica/database.h"
 
+#include <functional>
+
 #include "storage/replica/apply/applier.h"
 #include "storage/replica/apply/apply_thread.h"
 #include "storage/replica/apply/machine.h"
@@ -69,7 +71,7 @@ void Database::write(Bytes batch, const command::StreamPlace& place,
   parts_.proposer.write(std::move(batch), place, std::move(callback));
 }
 
-void Database::hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then) {
+void Database::hold_writes(std::move_only_function<void(Result<WriteGate::Hold>)> then) {
   parts_.proposer.hold_writes(std::move(then));
 }
 
@@ -141,22 +143,22 @@ std::uint64_t Database::past_bytes() const { return parts_.snapshotter.past_byte
 raft::Index Database::applied_index() { return parts_.applied.value(); }
 
 void Database::when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                            UniqueFunction<void(const Status&)> then) {
+                            std::move_only_function<void(const Status&)> then) {
   parts_.applied.when(index, later(parts_.clock.now(), timeout), std::move(then));
 }
 
 void Database::when_readable(raft::Index index, std::chrono::nanoseconds timeout,
-                             UniqueFunction<void(const Status&)> then) {
+                             std::move_only_function<void(const Status&)> then) {
   parts_.applied.when_readable(index, later(parts_.clock.now(), timeout), std::move(then));
 }
 
 void Database::when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                        UniqueFunction<void(const Status&)> then) {
+                                        std::move_only_function<void(const Status&)> then) {
   parts_.applied.when_or_stopping(index, later(parts_.clock.now(), timeout), std::move(then));
 }
 
 void Database::when_readable_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                         UniqueFunction<void(const Status&)> then) {
+                                         std::move_only_function<void(const Status&)> then) {
   parts_.applied.when_readable_or_stopping(index, later(parts_.clock.now(), timeout),
                                            std::move(then));
 }

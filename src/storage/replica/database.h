@@ -14,7 +14,6 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "storage/dedup/queue_sessions.h"
 #include "storage/execution/query.h"
 #include "storage/execution/reader_pool.h"
@@ -95,7 +94,7 @@ class Database final {
   // For a write that depends on all writes before it. `then` gets a hold once the earlier ones
   // are applied. Later ones wait on this leader, until the hold is destroyed or goes to
   // write_first(). Release it soon, before the store closes.
-  void hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then);
+  void hold_writes(std::move_only_function<void(Result<WriteGate::Hold>)> then);
   // As write_request(), but ahead of the writes that wait, which then go on. `hold` may be null.
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
 
@@ -138,17 +137,17 @@ class Database final {
   [[nodiscard]] raft::Index applied_index();
   // Calls `then` once everything up to `index` is applied here, or with kDeadline after `timeout`.
   void when_applied(raft::Index index, std::chrono::nanoseconds timeout,
-                    UniqueFunction<void(const Status&)> then);
+                    std::move_only_function<void(const Status&)> then);
   // The same for a read at a committed index. See AppliedIndex::when_readable().
   void when_readable(raft::Index index, std::chrono::nanoseconds timeout,
-                     UniqueFunction<void(const Status&)> then);
+                     std::move_only_function<void(const Status&)> then);
   // The same as when_applied() for an index that a client has named, and that may never come: also
   // calls `then`, with kUnavailable, once the node begins to stop.
   void when_applied_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                UniqueFunction<void(const Status&)> then);
+                                std::move_only_function<void(const Status&)> then);
 
   void when_readable_or_stopping(raft::Index index, std::chrono::nanoseconds timeout,
-                                 UniqueFunction<void(const Status&)> then);
+                                 std::move_only_function<void(const Status&)> then);
 
   // The outcome of request `number` of this node's queue.
   [[nodiscard]] dedup::QueueSessions::Verdict verdict(std::uint64_t number);

@@ -1,18 +1,21 @@
 #include "storage/replica/write.h"
 
+#include <functional>
+
 namespace rqlite::replica {
 namespace {
 
 class OutcomeCallback final : public WriteCallback {
  public:
-  explicit OutcomeCallback(UniqueFunction<void(Result<Applied>)> then) : then_(std::move(then)) {}
+  explicit OutcomeCallback(std::move_only_function<void(Result<Applied>)> then)
+      : then_(std::move(then)) {}
   void applied(raft::Index index, std::vector<command::RequestResult> results) override {
     then_(Applied{index, std::move(results)});
   }
   void failed(const Status& why) override { then_(why); }
 
  private:
-  const UniqueFunction<void(Result<Applied>)> then_;
+  std::move_only_function<void(Result<Applied>)> then_;
 };
 
 }  // namespace
@@ -22,13 +25,13 @@ void WriteCallback::deferred(const command::Command&, std::vector<command::Reque
   failed({results.empty() ? Code::kDiskFull : Code::kUnknown, "disk is full"});
 }
 
-std::unique_ptr<WriteCallback> on_outcome(UniqueFunction<void(Result<Applied>)> then) {
+std::unique_ptr<WriteCallback> on_outcome(std::move_only_function<void(Result<Applied>)> then) {
   return std::make_unique<OutcomeCallback>(std::move(then));
 }
 
-std::unique_ptr<WriteCallback> on_done(UniqueFunction<void(const Status&)> then) {
+std::unique_ptr<WriteCallback> on_done(std::move_only_function<void(const Status&)> then) {
   return on_outcome(
-      [then = std::move(then)](const Result<Applied>& outcome) { then(outcome.status()); });
+      [then = std::move(then)](const Result<Applied>& outcome) mutable { then(outcome.status()); });
 }
 
 }  // namespace rqlite::replica

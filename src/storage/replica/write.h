@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,7 +9,6 @@
 #include "common/base/bytes.h"
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/command/result.h"
 #include "storage/execution/run_ahead.h"
@@ -136,8 +136,8 @@ class BatchSink {
 };
 
 // A callback that passes either outcome to `then`.
-std::unique_ptr<WriteCallback> on_outcome(UniqueFunction<void(Result<Applied>)> then);
+std::unique_ptr<WriteCallback> on_outcome(std::move_only_function<void(Result<Applied>)> then);
 // The same for an entry whose results do not matter.
-std::unique_ptr<WriteCallback> on_done(UniqueFunction<void(const Status&)> then);
+std::unique_ptr<WriteCallback> on_done(std::move_only_function<void(const Status&)> then);
 
 }  // namespace rqlite::replica

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,8 +25,8 @@ class FakeReply : public net::Reply {
                Takeover) override {
     ADD_FAILURE() << "nobody asked for an upgrade";
   }
-  void post(UniqueFunction<void()> work) override { work(); }
-  void post_long(UniqueFunction<void()> work) override { work(); }
+  void post(std::move_only_function<void()> work) override { work(); }
+  void post_long(std::move_only_function<void()> work) override { work(); }
   void send_after(std::chrono::nanoseconds, LateResponse) override {}
   void on_gone(std::function<void()>) override {}
 

@@ -27,13 +27,13 @@ namespace rqlite::replica {
 class SlowExecutor final : public Executor {
  public:
   explicit SlowExecutor(bool slow) : slow_(slow) {}
-  void post(UniqueFunction<void()> work) override {
+  void post(std::move_only_function<void()> work) override {
     if (!slow_) return work();
     waiting_.push_back(std::move(work));
   }
   void run_one() {
     if (waiting_.empty()) return;
-    UniqueFunction<void()> work = std::move(waiting_.front());
+    std::move_only_function<void()> work = std::move(waiting_.front());
     waiting_.pop_front();
     work();
   }
@@ -41,7 +41,7 @@ class SlowExecutor final : public Executor {
 
  private:
   const bool slow_;
-  std::deque<UniqueFunction<void()>> waiting_;
+  std::deque<std::move_only_function<void()>> waiting_;
 };
 
 // A log entry in a test: one request for each list of SQL texts.

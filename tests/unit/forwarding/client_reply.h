@@ -35,8 +35,8 @@ class ClientReply final : public net::Reply {
                Takeover) override {
     ADD_FAILURE();
   }
-  void post(UniqueFunction<void()> work) override { work(); }
-  void post_long(UniqueFunction<void()> work) override { work(); }
+  void post(std::move_only_function<void()> work) override { work(); }
+  void post_long(std::move_only_function<void()> work) override { work(); }
   void send_after(std::chrono::nanoseconds, LateResponse) override {}
   void on_gone(std::function<void()>) override {}
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -22,7 +23,7 @@ class FollowerReadsTest : public ::testing::Test,
   void ask_read_index(FollowerReads::OnIndex then) override {
     questions_.push_back(std::move(then));
   }
-  void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) override {
+  void when_applied(raft::Index index, std::move_only_function<void(const Status&)> then) override {
     applied_.when(index, TimePoint::max(), std::move(then));
   }
   raft::Index applied_index() override { return applied_.value(); }

@@ -74,7 +74,7 @@ class ScriptedDatabase final : public Database,
   void end_reads_with_client() override { asked_before_reads_end = asked.size(); }
   bool stream(CursorRead /*read*/) override { return false; }
   bool has_fourth_level() const override { return is_fourth_level; }
-  void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;      // "run SELECT 1"
   std::vector<command::User> senders;  // of each request and each call
@@ -104,7 +104,7 @@ class ScriptedDatabase final : public Database,
     return result;
   }
 
-  std::deque<UniqueFunction<void()>> posted_;
+  std::deque<std::move_only_function<void()>> posted_;
   std::uint32_t savepoints_ = 0;
 };
 

@@ -42,23 +42,25 @@ class ScriptedSocket final : public SocketSession::Server,
   // Lets the session know that its messages are written, also those that were held.
   void read_responses() {
     holds_responses = false;
-    for (UniqueFunction<void()>& each : std::exchange(held_, {})) post(std::move(each));
+    for (std::move_only_function<void()>& each : std::exchange(held_, {})) post(std::move(each));
     sent_ = exchange({});
   }
 
-  void receive(UniqueFunction<void(std::optional<SocketSession::Incoming>)> then) override {
+  void receive(
+      std::move_only_function<void(std::optional<SocketSession::Incoming>)> then) override {
     CHECK(!on_message_);
     on_message_ = std::move(then);
     post([this] { pass_on(); });
   }
-  void send(Bytes text, UniqueFunction<void()> then) override {
+  void send(Bytes text, std::move_only_function<void()> then) override {
     sent_.push_back(std::move(text));
     holds_responses ? held_.push_back(std::move(then)) : post(std::move(then));
   }
   void close(net::WebSocket::CloseCode code, std::string_view /*reason*/) override {
     closed_with = code;
   }
-  void post_after(std::chrono::milliseconds /*delay*/, UniqueFunction<void()> work) override {
+  void post_after(std::chrono::milliseconds /*delay*/,
+                  std::move_only_function<void()> work) override {
     delayed_.push_back(std::move(work));
   }
   void set_token(const std::optional<std::string>& given) override { token = given; }
@@ -69,7 +71,7 @@ class ScriptedSocket final : public SocketSession::Server,
   }
   std::shared_ptr<Database> database() override { return scripted; }
   std::shared_ptr<void> hold_memory(std::size_t /*bytes*/) override { return nullptr; }
-  void post(UniqueFunction<void()> work) override { scripted->post(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { scripted->post(std::move(work)); }
 
   const std::shared_ptr<ScriptedDatabase> scripted = std::make_shared<ScriptedDatabase>();
   std::deque<Bytes> unread;
@@ -80,7 +82,7 @@ class ScriptedSocket final : public SocketSession::Server,
  private:
   void pass_on() {
     if (!on_message_ || (unread.empty() && !is_gone_)) return;
-    const auto then = std::exchange(on_message_, {});
+    auto then = std::exchange(on_message_, {});
     if (unread.empty()) return then(std::nullopt);
     Bytes text = std::move(unread.front());
     unread.pop_front();
@@ -89,10 +91,10 @@ class ScriptedSocket final : public SocketSession::Server,
     then(SocketSession::Incoming{std::move(*message), text.size(), scripted});
   }
 
-  UniqueFunction<void(std::optional<SocketSession::Incoming>)> on_message_;
+  std::move_only_function<void(std::optional<SocketSession::Incoming>)> on_message_;
   std::vector<Bytes> sent_;
-  std::vector<UniqueFunction<void()>> held_;
-  std::deque<UniqueFunction<void()>> delayed_;
+  std::vector<std::move_only_function<void()>> held_;
+  std::deque<std::move_only_function<void()>> delayed_;
   bool is_gone_ = false;
 };
 

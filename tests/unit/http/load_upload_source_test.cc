@@ -13,17 +13,17 @@ namespace {
 // Runs its work only when run() is called.
 class LateExecutor final : public Executor {
  public:
-  void post(UniqueFunction<void()> work) override { waiting_.push_back(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { waiting_.push_back(std::move(work)); }
   void run() {
     while (!waiting_.empty()) {
-      const UniqueFunction<void()> next = std::move(waiting_.front());
+      std::move_only_function<void()> next = std::move(waiting_.front());
       waiting_.pop_front();
       next();
     }
   }
 
  private:
-  std::deque<UniqueFunction<void()>> waiting_;
+  std::deque<std::move_only_function<void()>> waiting_;
 };
 
 class UploadSourceTest : public testing::Test {

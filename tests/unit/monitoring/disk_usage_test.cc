@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <functional>
 
 #include "fakes/fake_clock.h"
 
@@ -17,20 +18,20 @@ class DiskMeterTest : public ::testing::Test, private Executor {
   }
   void run_next() {
     ASSERT_FALSE(posted_.empty());
-    const UniqueFunction<void()> work = std::move(posted_.front());
+    std::move_only_function<void()> work = std::move(posted_.front());
     posted_.pop_front();
     work();
   }
 
   FakeClock clock_;
-  std::deque<UniqueFunction<void()>> posted_;
-  UniqueFunction<void()> while_reading_;
+  std::deque<std::move_only_function<void()>> posted_;
+  std::move_only_function<void()> while_reading_;
   std::uint64_t readings_ = 0;
   int answered_ = 0;
   DiskMeter meter_{[this](bool with_details) { return read(with_details); }, *this, clock_};
 
  private:
-  void post(UniqueFunction<void()> work) override { posted_.push_back(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { posted_.push_back(std::move(work)); }
   DiskUsage read(bool with_details) {
     if (while_reading_) std::exchange(while_reading_, {})();
     DiskUsage usage;

@@ -58,7 +58,7 @@ class ProposerTest : public ::testing::Test, private Proposer::Log {
   bool step() {
     Machine& machine = node_.machine();
     if (is_between_rounds(machine.phase()) && !jobs_.empty()) {
-      for (const Applier::Job& job : std::exchange(jobs_, {})) job(&machine);
+      for (Applier::Job& job : std::exchange(jobs_, {})) job(&machine);
       return true;
     }
     if (log_.empty()) return false;

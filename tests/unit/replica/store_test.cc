@@ -69,7 +69,7 @@ class PromisedNumber : public execution::QuerySink {
 // Work posted to a client's thread, such as a server's: the test runs it when it wants.
 class Desk {
  public:
-  void post(UniqueFunction<void()> work) {
+  void post(std::move_only_function<void()> work) {
     MutexLock lock(mutex_);
     works_.push_back(std::move(work));
     posted_.notify_one();
@@ -79,7 +79,7 @@ class Desk {
     return works_.size();
   }
   void run_next() {
-    UniqueFunction<void()> work;
+    std::move_only_function<void()> work;
     {
       MutexLock lock(mutex_);
       while (works_.empty()) posted_.wait(mutex_);
@@ -92,14 +92,14 @@ class Desk {
  private:
   Mutex mutex_;
   CondVar posted_;
-  std::deque<UniqueFunction<void()>> works_ GUARDED_BY(mutex_);
+  std::deque<std::move_only_function<void()>> works_ GUARDED_BY(mutex_);
 };
 
 class NumberAtDesk final : public PromisedNumber {
  public:
   NumberAtDesk(Desk& desk, std::promise<std::string> to)
       : PromisedNumber(std::move(to)), desk_(desk) {}
-  bool post(UniqueFunction<void()> work) override {
+  bool post(std::move_only_function<void()> work) override {
     desk_.post(std::move(work));
     return true;
   }

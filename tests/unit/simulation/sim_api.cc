@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -226,7 +227,7 @@ void SimApi::ask_read_index(forwarding::FollowerReads::OnIndex then) {
       }));
 }
 
-void SimApi::when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) {
+void SimApi::when_applied(raft::Index index, std::move_only_function<void(const Status&)> then) {
   node_.database().applied().when_readable(
       index, world_.clock.now() + forwarding::FollowerReads::kWaitMax, std::move(then));
 }

@@ -59,7 +59,7 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
 
   bool is_healthy_follower() override;
   void ask_read_index(forwarding::FollowerReads::OnIndex then) override;
-  void when_applied(raft::Index index, UniqueFunction<void(const Status&)> then) override;
+  void when_applied(raft::Index index, std::move_only_function<void(const Status&)> then) override;
   raft::Index applied_index() override;
 
   raft::RaftId raft_id() override;

@@ -1,5 +1,6 @@
 #include "simulation/sim_calls.h"
 
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -37,7 +38,7 @@ class SimCalls::Answer final : public replica::WriteCallback {
 
 void SimCalls::run() {
   while (!timers_.empty() && timers_.begin()->first <= world_.now_ms) {
-    const UniqueFunction<void()> work = std::move(timers_.begin()->second);
+    std::move_only_function<void()> work = std::move(timers_.begin()->second);
     timers_.erase(timers_.begin());
     work();
   }

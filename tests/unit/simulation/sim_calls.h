@@ -20,7 +20,7 @@ class SimCalls {
   SimCalls(raft::RaftId self, std::uint64_t life, SimWorld& world)
       : self_(self), life_(life), world_(world) {}
 
-  void later(std::uint64_t ms, UniqueFunction<void()> work) {
+  void later(std::uint64_t ms, std::move_only_function<void()> work) {
     timers_.emplace(world_.now_ms + ms, std::move(work));
   }
   // Runs what is due.
@@ -48,7 +48,7 @@ class SimCalls {
   const raft::RaftId self_;
   const std::uint64_t life_;
   SimWorld& world_;
-  std::multimap<std::uint64_t, UniqueFunction<void()>> timers_;  // by due time
+  std::multimap<std::uint64_t, std::move_only_function<void()>> timers_;  // by due time
   std::map<std::uint64_t, std::function<void(End)>> calls_;
   std::uint64_t last_call_ = 0;
 };

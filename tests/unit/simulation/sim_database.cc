@@ -230,10 +230,11 @@ void SimDatabase::take_view(std::function<void(Result<std::unique_ptr<snapshot::
 }
 
 void SimDatabase::run_between(replica::Applier::Job job) {
-  applier_->run_between([this, job = std::move(job)](const Result<replica::Machine*>& machine) {
-    if (machine.ok()) expect_no_transaction("a job runs");
-    job(machine);
-  });
+  applier_->run_between(
+      [this, job = std::move(job)](const Result<replica::Machine*>& machine) mutable {
+        if (machine.ok()) expect_no_transaction("a job runs");
+        job(machine);
+      });
 }
 
 // Other threads ask for jobs at any time, also when the applier has just left a round open.

@@ -1,6 +1,7 @@
 #include "simulation/sim_host.h"
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -25,7 +26,7 @@ class WhenFresh final : public execution::QuerySink {
   bool row(std::span<const sqlite::ValueView>) override { return true; }
   void done(double) override {}
   void failed(std::string, sqlite::ErrorCodes) override {}
-  bool post(UniqueFunction<void()> work) override {
+  bool post(std::move_only_function<void()> work) override {
     if (node_.runs()) node_.calls().later(0, std::move(work));
     return true;
   }
@@ -77,8 +78,8 @@ void SimHost::take_view(execution::Level level, OnView then) {
 
 raft::Index SimHost::applied_index() { return node_.database().applied().value(); }
 
-void SimHost::run(UniqueFunction<void(const Status&)> work) {
-  soon([&random = world_.random, work = std::move(work)] {
+void SimHost::run(std::move_only_function<void(const Status&)> work) {
+  soon([&random = world_.random, work = std::move(work)] mutable {
     if (random.chance(0.003)) return work({Code::kUnavailable, "no thread can be started"});
     if (random.chance(0.02)) limit_sqlite_memory(random.below(random.chance(0.5) ? 30 : 500));
     work({});
@@ -94,14 +95,14 @@ bool SimHost::later(Nanos delay, std::function<void()> work) {
   return after(delay, std::move(work));
 }
 
-bool SimHost::after(Nanos delay, UniqueFunction<void()> work) {
+bool SimHost::after(Nanos delay, std::move_only_function<void()> work) {
   if (!node_.runs()) return false;
   const auto ms = std::chrono::ceil<std::chrono::milliseconds>(delay).count();
   node_.calls().later(static_cast<std::uint64_t>(ms) + world_.random.below(3), std::move(work));
   return true;
 }
 
-void SimHost::soon(UniqueFunction<void()> work) {
+void SimHost::soon(std::move_only_function<void()> work) {
   const std::uint64_t ms = world_.random.chance(0.02) ? world_.random.below(100) : 0;
   after(std::chrono::milliseconds(ms), std::move(work));
 }

@@ -25,12 +25,12 @@ class SimHost final : private transactions::Host::Dependencies, public Scheduler
  private:
   void take_view(execution::Level level, OnView then) override;
   raft::Index applied_index() override;
-  void run(UniqueFunction<void(const Status&)> work) override;
+  void run(std::move_only_function<void(const Status&)> work) override;
   void commit(Bytes request, requests::Requests::Then then) override;
   bool later(Nanos delay, std::function<void()> work) override;
   // Runs `work` on another thread, which is mostly quick to begin.
-  bool after(Nanos delay, UniqueFunction<void()> work);
-  void soon(UniqueFunction<void()> work);
+  bool after(Nanos delay, std::move_only_function<void()> work);
+  void soon(std::move_only_function<void()> work);
 
   SimNode& node_;
   SimWorld& world_;

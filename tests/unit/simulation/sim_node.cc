@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -25,7 +26,7 @@ const raft::SegmentLog::Options kSimLogOptions{
 // Checks that a read finds a write that was acknowledged before it began.
 class SeesWrite final : public execution::QuerySink {
  public:
-  SeesWrite(SimWorld& world, std::deque<UniqueFunction<void()>>& posted, std::uint64_t seq,
+  SeesWrite(SimWorld& world, std::deque<std::move_only_function<void()>>& posted, std::uint64_t seq,
             std::uint64_t begun_ms, std::uint64_t wait)
       : world_(world), posted_(posted), seq_(seq), begun_ms_(begun_ms), wait_(wait) {}
 
@@ -37,7 +38,7 @@ class SeesWrite final : public execution::QuerySink {
   }
   void done(double) override {}
   void failed(std::string, sqlite::ErrorCodes) override { count_ = 1; }
-  bool post(UniqueFunction<void()> work) override {
+  bool post(std::move_only_function<void()> work) override {
     posted_.push_back(std::move(work));
     return true;
   }
@@ -55,7 +56,7 @@ class SeesWrite final : public execution::QuerySink {
 
  private:
   SimWorld& world_;
-  std::deque<UniqueFunction<void()>>& posted_;
+  std::deque<std::move_only_function<void()>>& posted_;
   const std::uint64_t seq_;
   const std::uint64_t begun_ms_;
   const std::uint64_t wait_;
@@ -373,7 +374,7 @@ void SimNode::settle() {
     dies_at_ms_ = world_.now_ms + 1 + random.below(50);
   }
   if (world_.now_ms >= closes_at_ms_) other_program_.reset();
-  for (const auto& work : std::exchange(posted_, {})) work();
+  for (auto& work : std::exchange(posted_, {})) work();
   database_->applied().expire(world_.clock.now());
   const raft::Index before = database_->index();
   if (Status status = database_->work(); !status.ok()) return died_of(status);

@@ -139,7 +139,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::uint64_t closes_at_ms_ = 0;  // the other program
   std::vector<raft::Parcel> inbox_;
   std::vector<std::function<void(raft::Driver&)>> log_reads_;  // results for the driver
-  std::deque<UniqueFunction<void()>> posted_;                  // on the threads of clients
+  std::deque<std::move_only_function<void()>> posted_;         // on the threads of clients
   raft::Index to_report_;  // applied, and not yet told to the driver
 
   std::unique_ptr<SimDatabase> database_;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <functional>
 #include <utility>
 
 #include "fakes/sim_file_system.h"
@@ -13,7 +14,7 @@ namespace {
 // Runs the work when the test says so.
 class LaterExecutor final : public Executor {
  public:
-  void post(UniqueFunction<void()> work) override { waiting_.push_back(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { waiting_.push_back(std::move(work)); }
   // Returns how much there was.
   int run_all() {
     int count = 0;
@@ -22,7 +23,7 @@ class LaterExecutor final : public Executor {
   }
 
  private:
-  std::deque<UniqueFunction<void()>> waiting_;
+  std::deque<std::move_only_function<void()>> waiting_;
 };
 
 class MainCopyTest : public ::testing::Test {

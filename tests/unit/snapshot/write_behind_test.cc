@@ -41,16 +41,16 @@ class WriteBehindTest : public ::testing::Test, private Executor, private sqlite
     }
   }
   void run_jobs() {
-    for (const auto& job : std::exchange(jobs_, {})) job();
+    for (auto& job : std::exchange(jobs_, {})) job();
   }
 
   const std::shared_ptr<SyncedFile> file_ = std::make_shared<SyncedFile>();
-  std::vector<UniqueFunction<void()>> jobs_;
+  std::vector<std::move_only_function<void()>> jobs_;
   int heard_ = 0;
   WriteBehind behind_{DatabaseFile::kWal, 3 * kPage, *this, *this};
 
  private:
-  void post(UniqueFunction<void()> work) override { jobs_.push_back(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { jobs_.push_back(std::move(work)); }
   void before_write(DatabaseFile, std::uint64_t, std::uint64_t) override { heard_++; }
   void before_truncate(DatabaseFile, std::uint64_t) override { heard_++; }
 };

@@ -47,8 +47,8 @@ TEST_F(HostDryRunTest, TakesThePlaceOfATransactionAndKeepsItsView) {
   start({.request = request_of({"DELETE FROM t"})});
   EXPECT_THAT(node.call({}).why, HasSubstr("1 transactions are open already"));
   node.write({"INSERT INTO t VALUES(3, 30)"});
-  const auto held = std::exchange(node.held, std::nullopt);
-  for (const auto& work : *held) work();
+  auto held = std::exchange(node.held, std::nullopt);
+  for (auto& work : *held) work();
   EXPECT_EQ(changes(), (Changed{{"t", {.deleted = 2}}}));
 
   ASSERT_NE(node.begin(), "");

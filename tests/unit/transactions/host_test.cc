@@ -28,8 +28,8 @@ class HostTest : public ::testing::Test {
     ASSERT_EQ(node.commit(name, {"UPDATE t SET n = 0 WHERE id = 2"}).state, State::kConflict);
   }
   void release_held() {
-    const auto held = std::exchange(node.held, std::nullopt);
-    for (const auto& work : *held) work();
+    auto held = std::exchange(node.held, std::nullopt);
+    for (auto& work : *held) work();
   }
 
   HostedMachine node{{.limits = {.open_max = 3}}};

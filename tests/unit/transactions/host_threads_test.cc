@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <functional>
 #include <future>
 #include <thread>
 
@@ -126,9 +127,9 @@ class HostThreadsTest : public ::testing::Test, private Host::Dependencies, publ
     store_->database().take_view(std::move(then));
   }
   raft::Index applied_index() override { return store_->database().applied_index(); }
-  void run(UniqueFunction<void(const Status&)> work) override {
+  void run(std::move_only_function<void(const Status&)> work) override {
     store_->database().on_reader(
-        [work = std::move(work)](const Result<execution::ReaderPool::Reader>& reader) {
+        [work = std::move(work)](const Result<execution::ReaderPool::Reader>& reader) mutable {
           work(reader.status());
         });
   }

@@ -162,19 +162,19 @@ class HostedMachine final : private Host::Dependencies, public Scheduler {
   std::vector<Bytes> log;  // the requests of all entries, and their results
   Texts results;
   // If set, commits and the work for other threads wait here.
-  std::optional<std::deque<UniqueFunction<void()>>> held;
+  std::optional<std::deque<std::move_only_function<void()>>> held;
   Status commits_fail;
   std::uint32_t level = command::kLevelMax;  // of the next entries
 
  private:
-  void hold(UniqueFunction<void()> work) {
+  void hold(std::move_only_function<void()> work) {
     if (!held) return work();
     held->push_back(std::move(work));
   }
   void take_view(execution::Level, OnView then) override { then(machine.machine().take_view()); }
   raft::Index applied_index() override { return machine.machine().now().index; }
-  void run(UniqueFunction<void(const Status&)> work) override {
-    hold([work = std::move(work)] { work({}); });
+  void run(std::move_only_function<void(const Status&)> work) override {
+    hold([work = std::move(work)] mutable { work({}); });
   }
   void commit(Bytes request, requests::Requests::Then then) override {
     hold([this, request, then] {

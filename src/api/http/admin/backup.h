@@ -22,7 +22,7 @@ void local_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Re
 using OnBackupProgress = std::function<Status(std::uint64_t done, std::uint64_t total)>;
 // Answers a request for /db/backup from a copy of the database, and blocks meanwhile. After an
 // error, the response is cut short or has not begun. It does not count as the node's last backup.
-using BackupOfCopy = UniqueFunction<Status(File&, sqlite::Connection&, OnBackupProgress)>;
+using BackupOfCopy = std::move_only_function<Status(File&, sqlite::Connection&, OnBackupProgress)>;
 // Empty if the request is invalid; then it is answered.
 BackupOfCopy accept_backup_of_copy(LocalNode& node, const net::Request& request,
                                    const std::shared_ptr<net::Reply>& reply);

@@ -45,7 +45,8 @@ void run_history_job(LocalNode& node, const net::Request& request,
   reply->on_gone([progress] { progress->cancel(); });
   const bool has_others =
       !request.parameters.has("noleader") && node.member().membership().entries().size() > 1;
-  auto answer = [reply, has_others, job = std::move(job)](history::Service::Context& context) {
+  auto answer = [reply, has_others,
+                 job = std::move(job)](history::Service::Context& context) mutable {
     // A client that does not read must not keep the job, and its copy of the database.
     const history::Progress::Interruptible cuts(context.progress(),
                                                 [&reply] { reply->cut_body(); });

@@ -1,12 +1,12 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
 #include "api/http/local_node.h"
 #include "api/http/routing/operation.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "common/net/message.h"
 #include "services/history/service.h"
 
@@ -22,7 +22,7 @@ Operation history_operation(decltype(Operation::run) run,
 // Submits `job`, and cancels it if the client disconnects. The job sends the response itself, or
 // returns an error, which is sent unless a response has begun. It is not called if it is cancelled
 // before its turn.
-using HistoryJob = UniqueFunction<Status(history::Service::Context&)>;
+using HistoryJob = std::move_only_function<Status(history::Service::Context&)>;
 void run_history_job(LocalNode& node, const net::Request& request,
                      const std::shared_ptr<net::Reply>& reply, std::string description,
                      HistoryJob job, history::Jobs::Lane lane = history::Jobs::Lane::kStates);

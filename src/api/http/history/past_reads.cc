@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <utility>
 
 #include "api/http/admin/backup.h"
@@ -17,7 +18,7 @@ namespace {
 
 // Sends the response, or returns an error. A cancellation ends the connection's statements.
 using PastRead =
-    UniqueFunction<Status(history::PastState&, sqlite::Connection&, history::Progress&)>;
+    std::move_only_function<Status(history::PastState&, sqlite::Connection&, history::Progress&)>;
 
 // Whether this node leads, and has applied all writes that had their time stamp before the call.
 bool has_caught_up(LocalNode& node, history::Progress& progress) {
@@ -48,7 +49,7 @@ Result<history::Point> resolve_here(LocalNode& node, history::Service::Context& 
 }
 
 Status read_past_state(LocalNode& node, history::Service::Context& context,
-                       const history::Target& target, bool inexact, const PastRead& read) {
+                       const history::Target& target, bool inexact, PastRead& read) {
   const Result<history::Point> point = resolve_here(node, context, target);
   if (!point.ok()) return point.error();
   const Result<history::PastState*> state = context.open_to_read(*point, inexact);
@@ -79,7 +80,7 @@ void run_past_read(LocalNode& node, const net::Request& request,
   if (!target.ok()) return reply->send(history_failure(target.error().with_context(name)));
   run_history_job(node, request, reply, fmt::format("{} {} {}", kind, name, text),
                   [&node, target = *target, inexact = parameters.has("inexact"),
-                   read = std::move(read)](history::Service::Context& context) {
+                   read = std::move(read)](history::Service::Context& context) mutable {
                     return read_past_state(node, context, target, inexact, read);
                   });
 }
@@ -88,9 +89,10 @@ void past_query_here(LocalNode& node, net::Request& request,
                      const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   QueryOfCopy query = accept_query_of_copy(node, request, reply);
   if (!query) return;
-  run_past_read(node, request, reply, "query",
-                [query = std::move(query)](history::PastState&, sqlite::Connection& connection,
-                                           history::Progress&) { return query(connection); });
+  run_past_read(
+      node, request, reply, "query",
+      [query = std::move(query)](history::PastState&, sqlite::Connection& connection,
+                                 history::Progress&) mutable { return query(connection); });
 }
 
 void past_backup_here(LocalNode& node, net::Request& request,
@@ -99,7 +101,7 @@ void past_backup_here(LocalNode& node, net::Request& request,
   if (!send) return;
   run_past_read(node, request, reply, "backup",
                 [send = std::move(send)](history::PastState& state, sqlite::Connection& connection,
-                                         history::Progress& progress) {
+                                         history::Progress& progress) mutable {
                   return send(state.file(), connection,
                               [&progress](std::uint64_t done, std::uint64_t total) {
                                 return progress.update("sending the backup", done, total);

@@ -1,6 +1,7 @@
 #include "api/http/libsql/libsql_database.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "api/http/request_options.h"
 #include "api/http/routing/read_level.h"
@@ -36,7 +37,9 @@ void ClusterDatabase::run(Bytes request, execution::Level level, bool reads_only
                                   .is_wanted = std::move(is_wanted),
                                   .client_gone = ends_reads_};
   if (level == execution::Level::kLinearizable) {
-    terms.post = [reply = reply_](UniqueFunction<void()> work) { reply->post(std::move(work)); };
+    terms.post = [reply = reply_](std::move_only_function<void()> work) {
+      reply->post(std::move(work));
+    };
   }
   node_.requests().run(std::move(request), terms, noting_size(std::move(then)));
 }
@@ -97,7 +100,7 @@ bool ClusterDatabase::has_fourth_level() const {
   return node_.member().level() >= command::kFourthLevel;
 }
 
-void ClusterDatabase::post(UniqueFunction<void()> work) {
+void ClusterDatabase::post(std::move_only_function<void()> work) {
   is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
 }
 

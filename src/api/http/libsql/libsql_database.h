@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -37,7 +38,7 @@ class ClusterDatabase final : public hrana::Database {
   [[nodiscard]] std::uint64_t text_bytes_max(std::uint64_t results_bytes) const override;
   bool stream(hrana::CursorRead read) override;
   [[nodiscard]] bool has_fourth_level() const override;
-  void post(UniqueFunction<void()> work) override;
+  void post(std::move_only_function<void()> work) override;
 
  private:
   template <typename Outcome>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -33,8 +34,10 @@ class MessageReply final : public net::Reply {
  public:
   explicit MessageReply(std::shared_ptr<net::Reply> handshake) : handshake_(std::move(handshake)) {}
 
-  void post(UniqueFunction<void()> work) override { handshake_->post(std::move(work)); }
-  void post_long(UniqueFunction<void()> work) override { handshake_->post_long(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { handshake_->post(std::move(work)); }
+  void post_long(std::move_only_function<void()> work) override {
+    handshake_->post_long(std::move(work));
+  }
 
   void send(net::Response /*response*/) override { is_not_http(); }
   void send(std::unique_ptr<net::ResponseMaker> /*maker*/) override { is_not_http(); }
@@ -72,7 +75,7 @@ class SocketServer final : public hrana::SocketSession::Server,
     set_token(std::nullopt);
   }
 
-  void receive(UniqueFunction<void(std::optional<Incoming>)> then) override {
+  void receive(std::move_only_function<void(std::optional<Incoming>)> then) override {
     socket_->receive(next_limit(), [this, self = shared_from_this(),
                                     then = std::move(then)](std::optional<Bytes> text) mutable {
       if (!text) {
@@ -89,13 +92,13 @@ class SocketServer final : public hrana::SocketSession::Server,
           });
     });
   }
-  void send(Bytes text, UniqueFunction<void()> then) override {
+  void send(Bytes text, std::move_only_function<void()> then) override {
     socket_->send(std::move(text), std::move(then));
   }
   void close(CloseCode code, std::string_view reason) override {
     refusal_ ? socket_->close(refusal_->first, refusal_->second) : socket_->close(code, reason);
   }
-  void post_after(std::chrono::milliseconds delay, UniqueFunction<void()> work) override {
+  void post_after(std::chrono::milliseconds delay, std::move_only_function<void()> work) override {
     socket_->post_after(delay, std::move(work));
   }
 
@@ -140,7 +143,7 @@ class SocketServer final : public hrana::SocketSession::Server,
     share->hold(bytes);
     return share;
   }
-  void post(UniqueFunction<void()> work) override { handshake_->post(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { handshake_->post(std::move(work)); }
 
  private:
   [[nodiscard]] RequestCost cost() const {
@@ -176,7 +179,7 @@ class SocketServer final : public hrana::SocketSession::Server,
 
   // Without a request id there can be no response, so a refusal closes the socket.
   void pass_on(Result<Incoming> admitted,
-               const UniqueFunction<void(std::optional<Incoming>)>& then) {
+               std::move_only_function<void(std::optional<Incoming>)>& then) {
     if (admitted.ok()) return then(std::move(*admitted));
     const Code code = admitted.error().code();
     refusal_ = {code == Code::kInvalid    ? CloseCode::kProtocolError

@@ -1,6 +1,7 @@
 #include "api/http/sql/query.h"
 
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -67,7 +68,7 @@ class QueryReply final : public execution::QuerySink {
   bool is_wanted() override {
     return !is_cut_ && !gone_.stop_requested() && !to_.reply->stop_switch().is_on();
   }
-  bool post(UniqueFunction<void()> work) override {
+  bool post(std::move_only_function<void()> work) override {
     to_.reply->post(std::move(work));
     return true;
   }
@@ -184,7 +185,7 @@ class UnifiedClient final : public requests::Client {
   }
   std::unique_ptr<replica::WriteCallback> writes() override { return make_write_reply(to_); }
   std::stop_token watch() override { return net::watch_client(*to_.reply); }
-  void post(UniqueFunction<void()> work) override { to_.reply->post(std::move(work)); }
+  void post(std::move_only_function<void()> work) override { to_.reply->post(std::move(work)); }
 
  private:
   const Recipient to_;

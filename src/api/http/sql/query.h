@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,7 +32,7 @@ void answer_dry_query(LocalNode& node, execution::Query query, Recipient to);
 
 // Runs a request for /db/query on a copy of the database, and blocks until the client has the
 // results. If it returns an error, it has sent nothing.
-using QueryOfCopy = UniqueFunction<Status(sqlite::Connection&)>;
+using QueryOfCopy = std::move_only_function<Status(sqlite::Connection&)>;
 // Empty if the request is invalid; then it is answered.
 QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
                                  const std::shared_ptr<net::Reply>& reply);

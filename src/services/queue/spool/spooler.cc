@@ -159,7 +159,7 @@ void Spooler::call_settling(std::uint64_t last) {
     while (!settling_.empty() && settling_.begin()->first <= last)
       due.insert(settling_.extract(settling_.begin()));
   }
-  for (const auto& [number, then] : due) then(number <= settled_);
+  for (auto& [number, then] : due) then(number <= settled_);
 }
 
 void Spooler::write_dead_letters(TimePoint now) {

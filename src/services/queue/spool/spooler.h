@@ -11,7 +11,6 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/thread.h"
-#include "common/base/unique_function.h"
 #include "services/queue/letters/dead_letters.h"
 #include "services/queue/letters/failure_log.h"
 #include "services/queue/report.h"
@@ -91,7 +90,7 @@ class Spooler {
     if (failure_log_.note(result, request.encoded)) wake();
   }
   // Calls `then` with true once the request is settled, or with false if the spooler stops first.
-  using OnSettled = UniqueFunction<void(bool)>;
+  using OnSettled = std::move_only_function<void(bool)>;
   void when_settled(std::uint64_t number, OnSettled then) EXCLUDES(mutex_);
 
   // Adds the statistics of the spool and the dead letters.

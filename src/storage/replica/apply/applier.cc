@@ -429,7 +429,7 @@ void Applier::run_jobs(const Result<Machine*>& machine) {
   if (jobs.empty()) return;
   // A preflight takes as long as its write.
   machine_.writer_time().turn_to(WriterTime::Work::kOther, clock_.now());
-  for (const Job& job : jobs) job(machine);
+  for (Job& job : jobs) job(machine);
   machine_.writer_time().turn_to(WriterTime::Work::kNone, clock_.now());
 }
 

@@ -2,13 +2,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
-#include "common/base/unique_function.h"
 #include "storage/raft/state_machine.h"
 #include "storage/replica/apply/machine.h"
 #include "storage/replica/apply/next_step.h"
@@ -115,7 +115,7 @@ class Applier {
 
   // Runs `job` between two batches. If this is stalled or stops, calls `job` with an error instead,
   // immediately or later. The error names a full disk.
-  using Job = UniqueFunction<void(const Result<Machine*>&)>;
+  using Job = std::move_only_function<void(const Result<Machine*>&)>;
   void run_between(Job job) EXCLUDES(mutex_);
   // A view of all that is applied, without the wake-up that a job costs. Null if the machine is in
   // use, has entries to apply, or fails: then use run_between().

@@ -1,5 +1,6 @@
 #include "storage/replica/propose/long_writes.h"
 
+#include <functional>
 #include <tuple>
 #include <vector>
 
@@ -230,7 +231,7 @@ void LongWrites::propose_owed_entry() {
                    }));
 }
 
-bool LongWrites::cancel(const Match& match, UniqueFunction<void(const Status&)> done) {
+bool LongWrites::cancel(const Match& match, std::move_only_function<void(const Status&)> done) {
   std::shared_ptr<Attempt> attempt;
   {
     MutexLock lock(mutex_);
@@ -241,7 +242,7 @@ bool LongWrites::cancel(const Match& match, UniqueFunction<void(const Status&)> 
   std::optional<Held> held = decide(*attempt);
   if (!held) return false;
   held->write.callback = on_outcome([callback = std::move(held->write.callback),
-                                     done = std::move(done)](Result<Applied> outcome) {
+                                     done = std::move(done)](Result<Applied> outcome) mutable {
     const Status status = outcome.status();
     callback->report(std::move(outcome));
     done(status);

@@ -12,7 +12,6 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/execution/run_ahead.h"
 #include "storage/raft/types.h"
@@ -59,7 +58,8 @@ class LongWrites {
   using Match = std::function<bool(raft::Index index, BytesView request)>;
   // Cancels the open write if it matches, and calls `done` once its refusal is applied. Returns
   // false, and does not call `done`, if none matches.
-  bool cancel(const Match& match, UniqueFunction<void(const Status&)> done) EXCLUDES(mutex_);
+  bool cancel(const Match& match, std::move_only_function<void(const Status&)> done)
+      EXCLUDES(mutex_);
 
   // Call it several times a second.
   void look() EXCLUDES(mutex_);

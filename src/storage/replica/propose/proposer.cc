@@ -1,6 +1,7 @@
 #include "storage/replica/propose/proposer.h"
 
 #include <chrono>
+#include <functional>
 #include <utility>
 #include <variant>
 
@@ -102,7 +103,7 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
   submit(std::move(write));
 }
 
-void Proposer::hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then) {
+void Proposer::hold_writes(std::move_only_function<void(Result<WriteGate::Hold>)> then) {
   gate_.take_turn([this, then = std::move(then)](WriteGate::Hold hold) mutable {
     auto applied = [then = std::move(then), hold = std::move(hold)](const Status& status) mutable {
       status.ok() ? then(std::move(hold)) : then(status);

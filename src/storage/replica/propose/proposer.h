@@ -69,7 +69,7 @@ class Proposer final : public Replacer::Log {
              std::unique_ptr<WriteCallback> callback);
   void write_request(Bytes request, const WriteOptions& options,
                      std::unique_ptr<WriteCallback> callback);
-  void hold_writes(UniqueFunction<void(Result<WriteGate::Hold>)> then);
+  void hold_writes(std::move_only_function<void(Result<WriteGate::Hold>)> then);
   void write_first(Bytes request, WriteGate::Hold hold, std::unique_ptr<WriteCallback> callback);
   void refuse_writes(bool refuses) { refuses_writes_ = refuses; }
   // The pieces of a new database, and finally the entry that installs it.

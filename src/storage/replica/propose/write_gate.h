@@ -9,7 +9,6 @@
 
 #include "common/base/bytes.h"
 #include "common/base/mutex.h"
-#include "common/base/unique_function.h"
 #include "storage/command/command.h"
 #include "storage/replica/write.h"
 
@@ -28,7 +27,7 @@ class WriteGate {
   using Destination = std::function<void(Bytes command, std::unique_ptr<WriteCallback> callback)>;
   // Keeps the gate closed. Its destructor lets those go on that wait. The gate must outlive it.
   using Hold = std::unique_ptr<WriteGate, Opener>;
-  using Turn = UniqueFunction<void(Hold)>;
+  using Turn = std::move_only_function<void(Hold)>;
 
   // `destination` must not block.
   explicit WriteGate(Destination destination) : destination_(std::move(destination)) {}

@@ -50,7 +50,7 @@ void AppliedIndex::note_open(raft::Index index) {
   const auto reads_there = [index](raft::Index at, const Waiter& each) {
     return each.is_read && at == index;
   };
-  for (const auto& [at, done] : take(reads_there)) done({});
+  for (auto& [at, done] : take(reads_there)) done({});
 }
 
 void AppliedIndex::note_executed(raft::Index index) {
@@ -69,7 +69,7 @@ void AppliedIndex::advance(raft::Index index) {
     }
     waiters_.erase(waiters_.begin(), end);
   }
-  for (const Callback& done : reached) done({});
+  for (Callback& done : reached) done({});
 }
 
 std::vector<std::pair<raft::Index, AppliedIndex::Callback>> AppliedIndex::take(
@@ -88,7 +88,7 @@ std::vector<std::pair<raft::Index, AppliedIndex::Callback>> AppliedIndex::take(
 }
 
 void AppliedIndex::expire(TimePoint now) {
-  for (const auto& [index, done] :
+  for (auto& [index, done] :
        take([now](raft::Index, const Waiter& each) { return each.deadline <= now; })) {
     done({Code::kDeadline, "index " + index.to_string() + ": timeout waiting for fsm"});
   }
@@ -100,7 +100,7 @@ void AppliedIndex::begin_stop() {
     is_stopping_ = true;
   }
   const auto ends = [](raft::Index, const Waiter& each) { return each.ends_at_stop; };
-  for (const auto& [index, done] : take(ends)) done(node_stops());
+  for (auto& [index, done] : take(ends)) done(node_stops());
 }
 
 void AppliedIndex::close(const Status& why) {
@@ -110,7 +110,7 @@ void AppliedIndex::close(const Status& why) {
     closed_ = why;
     waiters = std::exchange(waiters_, {});
   }
-  for (const auto& [index, waiter] : waiters) waiter.done(why);
+  for (auto& [index, waiter] : waiters) waiter.done(why);
 }
 
 raft::Index AppliedIndex::value() {

@@ -9,7 +9,6 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
-#include "common/base/unique_function.h"
 #include "storage/raft/types.h"
 
 namespace rqlite::replica {
@@ -20,7 +19,7 @@ namespace rqlite::replica {
 // methods. It gets ok, or kDeadline if its deadline passed first.
 class AppliedIndex {
  public:
-  using Callback = UniqueFunction<void(const Status&)>;
+  using Callback = std::move_only_function<void(const Status&)>;
 
   // Calls `done` once everything up to `index` is applied, immediately if it already is.
   void when(raft::Index index, TimePoint deadline, Callback done) EXCLUDES(mutex_);
