@@ -1,5 +1,5 @@
 module clients
 
-go 1.19
+go 1.27
 
-require github.com/rqlite/gorqlite v0.0.0-20260504155303-50d445fd0ab9
+require github.com/rqlite/gorqlite v0.0.0-20261020015727-7224ce2bd419

@@ -9,14 +9,13 @@ import (
 	"log"
 
 	"go.opentelemetry.io/collector/component"
+	"go.opentelemetry.io/collector/component/componenttest"
+	"go.opentelemetry.io/collector/config/configoptional"
 	"go.opentelemetry.io/collector/config/configtls"
 	"go.opentelemetry.io/collector/consumer"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/receiver"
 	"go.opentelemetry.io/collector/receiver/otlpreceiver"
-	"go.opentelemetry.io/otel/metric"
-	"go.opentelemetry.io/otel/trace"
-	"go.uber.org/zap"
 )
 
 func main() {
@@ -28,13 +27,13 @@ func main() {
 
 	factory := otlpreceiver.NewFactory()
 	config := factory.CreateDefaultConfig().(*otlpreceiver.Config)
-	config.HTTP = nil
-	config.GRPC.NetAddr.Endpoint = flag.Arg(0)
+	grpc := config.Protocols.GRPC.GetOrInsertDefault()
+	grpc.NetAddr.Endpoint = flag.Arg(0)
 	if *certificate != "" {
-		config.GRPC.TLSSetting = &configtls.TLSServerSetting{
-			TLSSetting:   configtls.TLSSetting{CertFile: *certificate, KeyFile: *key},
+		grpc.TLS = configoptional.Some(configtls.ServerConfig{
+			Config:       configtls.Config{CertFile: *certificate, KeyFile: *key},
 			ClientCAFile: *clients,
-		}
+		})
 	}
 	printer, err := consumer.NewMetrics(func(_ context.Context, metrics pmetric.Metrics) error {
 		if *refusal != "" {
@@ -47,17 +46,13 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	settings := receiver.CreateSettings{
-		ID: component.NewID("otlp"),
-		TelemetrySettings: component.TelemetrySettings{
-			Logger:         zap.NewNop(),
-			TracerProvider: trace.NewNoopTracerProvider(),
-			MeterProvider:  metric.NewNoopMeterProvider(),
-		},
+	settings := receiver.Settings{
+		ID:                component.NewID(factory.Type()),
+		TelemetrySettings: componenttest.NewNopTelemetrySettings(),
 	}
-	metrics, err := factory.CreateMetricsReceiver(context.Background(), settings, config, printer)
+	metrics, err := factory.CreateMetrics(context.Background(), settings, config, printer)
 	if err == nil {
-		err = metrics.Start(context.Background(), nil)
+		err = metrics.Start(context.Background(), componenttest.NewNopHost())
 	}
 	if err != nil {
 		log.Fatal(err)
