@@ -157,7 +157,7 @@ static const char *end_of_primary_key(const char *text) {
 static struct ColumnText read_column(const char *text) {
   int kind = 0;
   struct ColumnText column = {.name = next_word(text, &kind)};
-  struct TextSpan constraint_name = {nullptr};  // with the keyword
+  struct TextSpan constraint_name = {};  // with the keyword
   column.rest = (struct TextSpan){column.name.end, column.name.end};
   while (1) {
     struct TextSpan term = next_term(column.rest.end, &kind);
