@@ -14,6 +14,8 @@ foreach(target fmt::fmt spdlog::spdlog simdjson::simdjson CURL::libcurl)
   endforeach()
   set_target_properties(${target} PROPERTIES IMPORTED_LOCATION ${RQLITE_STATIC_LIBRARIES}/lib${name}.a)
 endforeach()
+# CMake has put the shared library here, too.
+set_target_properties(CURL::libcurl PROPERTIES INTERFACE_LINK_LIBRARIES "")
 
 # The static library lies beside the shared one.
 function(use_static_library target property)
