@@ -133,4 +133,4 @@ def test_log_has_reason_for_refusal_by_collector(start_collector, start_node):
     collector = start_collector("-refuse", "no room")
     node = start_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure",
                       "-otlp-metrics-interval", "50ms")
-    eventually(lambda: "it responded with gRPC status 2: no room" in node.log())
+    eventually(lambda: "it responded with gRPC status 14: no room" in node.log())

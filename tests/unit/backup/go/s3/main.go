@@ -25,6 +25,7 @@ import (
 
 	"github.com/rclone/gofakes3"
 	"github.com/rclone/gofakes3/s3mem"
+	"github.com/rclone/gofakes3/signature"
 )
 
 const expired = `<?xml version="1.0" encoding="UTF-8"?>
@@ -62,6 +63,18 @@ func main() {
 	}
 	keys := map[string]string{"key": "secret"}
 	sound := gofakes3.New(storage, gofakes3.WithV4Auth(keys)).Server()
+	// The library refuses KMS keys, and the signature covers their headers. So this server checks it, and
+	// passes the request on without them.
+	unchecked := gofakes3.New(storage).Server()
+	serveEncrypted := func(w http.ResponseWriter, r *http.Request) {
+		if signature.V4SignVerifyWithSecret(r, keys["key"]) != signature.ErrNone {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		r.Header.Del("X-Amz-Server-Side-Encryption")
+		r.Header.Del("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id")
+		unchecked.ServeHTTP(w, r)
+	}
 	var requests sync.Map // by method: how many there were below busy/
 	isBusy := func(r *http.Request) bool {
 		if !strings.Contains(r.URL.Path, "/busy/") {
@@ -113,6 +126,9 @@ func main() {
 			return
 		case isBusy(r):
 			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		case strings.Contains(r.URL.Path, "/encrypted/"):
+			serveEncrypted(w, r)
 			return
 		case is("damaged"):
 			r.Body = &damaged{ReadCloser: r.Body}
