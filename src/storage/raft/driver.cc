@@ -141,7 +141,7 @@ void Driver::step(BytesView message) {
   if (!failed_.ok()) return;
   handover_.heard(content->from, content->has_room, content->free_bytes);
   // Until the next tick, writes could take all of that member's reserve.
-  if (!content->has_room && has_led_at_tick_)
+  if (!content->has_room && knows_room_of_voters())
     is_majority_full_ = handover_.is_majority_full(options_.id, members_);
   // Without room, ignore a request to take over. The leader goes on and may ask another member.
   if (content->hands_over && !(machine_.stalled().ok() && log_.has_room())) return;
@@ -166,15 +166,19 @@ void Driver::tick() {
   if (core_.take_snapshot_wanted()) machine_.snapshot_wanted();
   can_write_ = machine_.stalled().ok() && log_.has_room();
   handover_.tick();
-  // A new leader has not heard from all members yet.
-  const bool leads = status().role == Role::kLeader;
-  is_majority_full_ = std::exchange(has_led_at_tick_, leads) && leads &&
-                      handover_.is_majority_full(options_.id, members_);
+  ticks_as_leader_ = status().role == Role::kLeader ? ticks_as_leader_ + 1 : 0;
+  is_majority_full_ = knows_room_of_voters() && handover_.is_majority_full(options_.id, members_);
   hand_over_if_full();
 }
 
+// The first tick may come right after the election, when only a full member has answered.
+bool Driver::knows_room_of_voters() const {
+  return ticks_as_leader_ > 1 ||
+         (ticks_as_leader_ == 1 && handover_.has_heard_all(options_.id, members_));
+}
+
 std::uint64_t Driver::majority_free_bytes() const {
-  return has_led_at_tick_ ? handover_.majority_free_bytes(options_.id, members_) : UINT64_MAX;
+  return knows_room_of_voters() ? handover_.majority_free_bytes(options_.id, members_) : UINT64_MAX;
 }
 
 void Driver::look_if_stuck() {
@@ -380,7 +384,8 @@ void Driver::send(const std::vector<Core::Outgoing>& messages) {
     BytesView bytes = message.bytes;
     Bytes extended;
     if (is_heartbeat(message)) bytes = extended = with_leader_commit(bytes, core_.status().commit);
-    if (const std::uint64_t free = machine_.free_bytes(); free != UINT64_MAX && !has_led_at_tick_) {
+    if (const std::uint64_t free = machine_.free_bytes();
+        free != UINT64_MAX && ticks_as_leader_ == 0) {
       bytes = extended = with_free_bytes(bytes, free);
     }
     if ((!can_write_ || machine_.is_disk_full()) && message.kind != MessageKind::kSnapshot)

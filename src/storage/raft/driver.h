@@ -158,6 +158,8 @@ class Driver {
   [[nodiscard]] Status may_propose() const;
   // Reserves log space for one more proposal in this round.
   Status reserve(std::size_t bytes);
+  // Whether this member leads, and the other voters have had time to report their free space.
+  [[nodiscard]] bool knows_room_of_voters() const;
   void hand_over_if_full();
   void look_if_stuck();
   // Passes the proposals gathered so far to the core, in batches, so that each member gets one
@@ -200,7 +202,7 @@ class Driver {
   Handover handover_;
   bool can_write_ = true;
   bool is_majority_full_ = false;
-  bool has_led_at_tick_ = false;
+  std::uint64_t ticks_as_leader_ = 0;
   bool no_room_ = false;               // for a proposal since the last tick
   std::optional<RaftId> transfer_to_;  // starts in the next round
   bool is_giving_up_ = false;          // the last transfer began because the disk was full

@@ -17,6 +17,11 @@ std::optional<bool> Handover::has_room(RaftId member) const {
   return found->second.has_room;
 }
 
+bool Handover::has_heard_all(RaftId self, const Members& members) const {
+  return std::ranges::all_of(
+      members.voters, [&](RaftId voter) { return voter == self || has_room(voter).has_value(); });
+}
+
 bool Handover::is_majority_full(RaftId self, const Members& members) const {
   std::size_t able = 0;
   bool is_any_full = false;

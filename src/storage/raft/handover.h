@@ -35,6 +35,8 @@ class Handover {
   std::optional<RaftId> next(RaftId self, const Members& members,
                              const std::function<bool(RaftId)>& has_all);
 
+  // Whether all other voters have lately said if they have room.
+  [[nodiscard]] bool has_heard_all(RaftId self, const Members& members) const;
   // Whether a leader with free space would need a voter without any to commit.
   [[nodiscard]] bool is_majority_full(RaftId self, const Members& members) const;
   // The most free space that all other voters of some majority have, of those that answer.

@@ -37,10 +37,7 @@ def write_until_refused(client, ledger, name):
 def write_some(node, ledger, name):
     client = node.new_client()
     for n in range(10):
-        key = f"{name}/{n}"
-        ledger.attempt(key)
-        assert plain(client, key), key
-        ledger.acknowledge(key)
+        assert refusal_of(client, ledger, f"{name}/{n}") is None
 
 
 def another_leads(full, others):

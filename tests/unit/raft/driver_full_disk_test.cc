@@ -113,6 +113,27 @@ TEST_F(FullLeaderTest, HearsOfAFullMajorityBeforeTheNextTick) {
   EXPECT_TRUE(driver->is_majority_full());
 }
 
+// The first tick may come right after the election, when only the full former leader has answered.
+TEST_F(FullLeaderTest, NewLeaderGivesEachMemberATickToSayThatItHasRoom) {
+  voters = {1, 2, 3};
+  ASSERT_TRUE(start().ok());
+  driver->campaign();
+  ASSERT_TRUE(round().ok());
+  deliver(from(2, Type::kPreVoteResponse, term() + 1));
+  ASSERT_TRUE(round().ok());
+  deliver(from(2, Type::kVoteResponse, term()));
+  ASSERT_TRUE(round().ok());
+  ASSERT_EQ(driver->status().role, Role::kLeader);
+  driver->tick();
+  driver->step(without_room(
+      with_free_bytes(encode_message(from(2, Type::kHeartbeatResponse, term())), 1000)));
+  EXPECT_FALSE(driver->is_majority_full());
+  EXPECT_EQ(driver->majority_free_bytes(), UINT64_MAX);
+  driver->tick();
+  EXPECT_TRUE(driver->is_majority_full());
+  EXPECT_EQ(driver->majority_free_bytes(), 1000);
+}
+
 TEST_F(FullLeaderTest, AsksNoMemberThatLacksCommittedEntries) {
   begin_recording_handovers();
   fill_disk();
