@@ -192,10 +192,11 @@ def test_stalled_uploads_and_crashes_lose_no_write_silently(container, stalling_
         else:
             node.flags = tuple(each.replace("storage.json", "stalling.json") for each in node.flags)
         node.launch()
-        eventually(lambda: node.is_ready() or "] handed over" in node.log(), within=120)
+        eventually(lambda: node.is_ready() or "writes of this node are archived" in node.log(), within=120)
         if node.is_ready():
             return node
-        # It was silent for so long that the old container has resumed, so the deployment has failed.
+        # The deployment has failed: it was silent for so long that the old container has resumed, or the
+        # stalled marker of a killed container has just arrived.
         assert node.stop() == 0
         return deploy(is_earlier)
 
