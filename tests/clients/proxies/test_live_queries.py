@@ -92,6 +92,7 @@ def test_clients_follow_a_query_while_nodes_are_killed(
         "Chromium": lambda: str(browser.run("return printed")),
         "eventsource": launch(stack, tmp_path / "js", *NODE_JS, f"""
             import {{ EventSource }} from "eventsource";
+            setInterval(() => {{}}, 1000);  // its wait for the next connection does not keep Node.js running
             (function open() {{
               const source = new EventSource("{origin}{WATCH}");
               source.onmessage = (event) => console.log(event.data);
