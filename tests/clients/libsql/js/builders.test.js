@@ -5,7 +5,8 @@ import assert from 'node:assert/strict'
 import Dialect from '@libsql/knex-libsql'
 import { LibsqlDialect } from '@libsql/kysely-libsql'
 import knex from 'knex'
-import { Kysely, Migrator, sql } from 'kysely'
+import { Kysely, sql } from 'kysely'
+import { Migrator } from 'kysely/migration'
 import { authToken, outwaitTransactions, socketUrls, url, writePastLock } from './server.js'
 
 const openKysely = (at = url) => new Kysely({ dialect: new LibsqlDialect({ url: at, authToken }) })
