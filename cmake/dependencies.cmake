@@ -37,6 +37,11 @@ if(missing)
   message(FATAL_ERROR "scripts/setup installs these with apt. Newer versions serve, too.${missing}")
 endif()
 
+# Clang refuses the way in which fmt 10, as in Debian 13, checks its own format strings while compiling.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND fmt_VERSION MATCHES "^10\\.")
+  add_compile_definitions(FMT_CONSTEVAL=)
+endif()
+
 if(RQLITE_TESTS)
   find_package(GTest QUIET)
   if(NOT TARGET GTest::gmock)
