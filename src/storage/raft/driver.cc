@@ -141,7 +141,7 @@ void Driver::step(BytesView message) {
   if (!failed_.ok()) return;
   handover_.heard(content->from, content->has_room, content->free_bytes);
   // Until the next tick, writes could take all of that member's reserve.
-  if (!content->has_room && knows_room_of_voters())
+  if (!content->has_room && has_heard_voters())
     is_majority_full_ = handover_.is_majority_full(options_.id, members_);
   // Without room, ignore a request to take over. The leader goes on and may ask another member.
   if (content->hands_over && !(machine_.stalled().ok() && log_.has_room())) return;
@@ -167,18 +167,18 @@ void Driver::tick() {
   can_write_ = machine_.stalled().ok() && log_.has_room();
   handover_.tick();
   ticks_as_leader_ = status().role == Role::kLeader ? ticks_as_leader_ + 1 : 0;
-  is_majority_full_ = knows_room_of_voters() && handover_.is_majority_full(options_.id, members_);
+  is_majority_full_ = has_heard_voters() && handover_.is_majority_full(options_.id, members_);
   hand_over_if_full();
 }
 
 // The first tick may come right after the election, when only a full member has answered.
-bool Driver::knows_room_of_voters() const {
+bool Driver::has_heard_voters() const {
   return ticks_as_leader_ > 1 ||
          (ticks_as_leader_ == 1 && handover_.has_heard_all(options_.id, members_));
 }
 
 std::uint64_t Driver::majority_free_bytes() const {
-  return knows_room_of_voters() ? handover_.majority_free_bytes(options_.id, members_) : UINT64_MAX;
+  return has_heard_voters() ? handover_.majority_free_bytes(options_.id, members_) : UINT64_MAX;
 }
 
 void Driver::look_if_stuck() {

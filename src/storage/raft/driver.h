@@ -159,7 +159,7 @@ class Driver {
   // Reserves log space for one more proposal in this round.
   Status reserve(std::size_t bytes);
   // Whether this member leads, and the other voters have had time to report their free space.
-  [[nodiscard]] bool knows_room_of_voters() const;
+  [[nodiscard]] bool has_heard_voters() const;
   void hand_over_if_full();
   void look_if_stuck();
   // Passes the proposals gathered so far to the core, in batches, so that each member gets one

@@ -35,7 +35,7 @@ class Handover {
   std::optional<RaftId> next(RaftId self, const Members& members,
                              const std::function<bool(RaftId)>& has_all);
 
-  // Whether all other voters have lately said if they have room.
+  // Whether all other voters have lately reported their free space.
   [[nodiscard]] bool has_heard_all(RaftId self, const Members& members) const;
   // Whether a leader with free space would need a voter without any to commit.
   [[nodiscard]] bool is_majority_full(RaftId self, const Members& members) const;

@@ -130,7 +130,7 @@ def test_log_has_first_failure_and_recovery(start_collector, start_node):
 
 
 def test_log_has_reason_for_refusal_by_collector(start_collector, start_node):
-    collector = start_collector("-refuse", "no room")
+    collector = start_collector("-refuse", "no free space")
     node = start_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure",
                       "-otlp-metrics-interval", "50ms")
-    eventually(lambda: "it responded with gRPC status 14: no room" in node.log())
+    eventually(lambda: "it responded with gRPC status 14: no free space" in node.log())

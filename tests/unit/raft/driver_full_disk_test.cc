@@ -114,7 +114,7 @@ TEST_F(FullLeaderTest, HearsOfAFullMajorityBeforeTheNextTick) {
 }
 
 // The first tick may come right after the election, when only the full former leader has answered.
-TEST_F(FullLeaderTest, NewLeaderGivesEachMemberATickToSayThatItHasRoom) {
+TEST_F(FullLeaderTest, NewLeaderGivesEachMemberATickToReportItsFreeSpace) {
   voters = {1, 2, 3};
   ASSERT_TRUE(start().ok());
   driver->campaign();
