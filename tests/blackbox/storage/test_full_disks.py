@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from disk import MEBI, Ballast
+from disk import MEBI, Ballast, mount_small, unmount
 from figures import value
 from node import eventually
 from writers import INSERT, TABLE, Ledger, Writers, plain
@@ -242,8 +242,17 @@ def test_leader_reports_that_no_majority_can_store(make_member, small_disk):
     assert leader.client.column("SELECT key FROM written") == ["after"]
 
 
-def test_no_delete_stalls_followers_that_have_less_space_than_the_leader(make_member, small_disks):
-    leader = make_member()
+@pytest.fixture
+def large_disk(home):
+    mount_small(home / "large disk", 1024)
+    yield home / "large disk"
+    unmount(home / "large disk")
+
+
+def test_no_delete_stalls_followers_that_have_less_space_than_the_leader(
+        make_member, small_disks, large_disk):
+    # The leader counts all space that its disk loses during a DELETE, so no other test may write there.
+    leader = make_member(directory=large_disk / "node")
     leader.start()
     followers = [make_member(first=leader, directory=disk / "node") for disk in small_disks]
     for node in followers:
