@@ -35,7 +35,7 @@ def test_rpm_package_needs_only_what_glibc_2_28_provides(architecture: str) -> N
     provided = run("/usr/lib/rpm/elfdeps", "--provides", *libraries).splitlines()
     assert "libc.so.6(GLIBC_2.28)(64bit)" in needed
     assert {name for name in needed if name not in provided and not name.startswith("rpmlib(")} == {
-        "/bin/sh", "/usr/sbin/groupadd", "/usr/sbin/useradd", "rtld(GNU_HASH)",
+        "/bin/sh", "/usr/sbin/groupadd", "/usr/sbin/useradd",
         *(name for name in needed if name.startswith("config(rqlite)"))}
 
 
