@@ -3,13 +3,27 @@
 import fcntl
 import functools
 import os
+import re
+import shutil
 import subprocess
 from pathlib import Path
+
+import pytest
 
 ROOT = Path(__file__).resolve().parents[3]
 # The Go that is installed, not one that it would fetch; and no C.
 ENVIRONMENT = os.environ | {"GOTOOLCHAIN": "local", "GOFLAGS": "-buildvcs=false",
                             "CGO_ENABLED": "0"}
+
+
+def version_in(text):
+    """That of a go.mod, or of what `go version` prints."""
+    return tuple(map(int, re.search(r"\bgo ?(\d+)\.(\d+)", text).groups()))
+
+
+def has_go(least):
+    return shutil.which("go") and version_in(
+        subprocess.check_output(["go", "version"], env=ENVIRONMENT, text=True)) >= least
 
 
 class GoModule:
@@ -20,6 +34,9 @@ class GoModule:
     @functools.cache
     def program(self, name):
         """Its path. Go knows whether there is anything to build."""
+        # The quick tier does not require Go. For the slow one, scripts/setup insists on it.
+        if not has_go(least := version_in((self.sources / "go.mod").read_text())):
+            pytest.skip("needs Go {}.{}".format(*least))
         self.place.mkdir(parents=True, exist_ok=True)
         with open(self.place / "lock", "w") as lock:
             # Another worker may have started the program when this one gets here.
