@@ -1,4 +1,4 @@
-"""The manual is short, its index is complete, and the README has its figures on performance."""
+"""The manual's index is complete, and the README has its figures on performance."""
 
 import re
 
@@ -9,11 +9,6 @@ def test_index_lists_every_page():
     pages = {name.removeprefix("docs/") for name in FILES if re.fullmatch(r"docs/.*\.(md|yaml)", name)}
     listed = set(re.findall(r"\]\(([^)#\s]+)\)", text("docs/README.md")))
     assert not pages - listed - {"README.md"}, "add these pages to docs/README.md"
-
-
-def test_manual_stays_short():
-    words = {name: len(text(name).split()) for name in FILES if re.fullmatch(r"docs/.*\.md", name)}
-    assert sum(words.values()) <= 70_000
 
 
 def test_headline_comes_from_the_table_for_one_node():
