@@ -11,7 +11,7 @@ permissions:
   contents: read
 
 env:
-  EARLIER_RELEASE: 0ab4d8baaa641dc94991ee30083da746da0d3609  # 0.7.0
+  EARLIER_RELEASE: d1c8fd06897ffabf4ea121b30f619fcd43424243  # 0.8.0
 
 jobs:
   test:

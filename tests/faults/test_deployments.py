@@ -186,7 +186,7 @@ def test_stalled_uploads_and_crashes_lose_no_write_silently(container, stalling_
     chance = random.Random(seed)
 
     def deploy(is_earlier):
-        node = container(*(["-cluster-level-max", "7"] if EARLIER else []))
+        node = container(*(["-cluster-level-max", "8"] if EARLIER else []))
         if is_earlier:
             node.program = EARLIER  # it waits minutes for a stalled upload
         else:

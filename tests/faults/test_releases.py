@@ -78,7 +78,7 @@ def test_mixed_releases_store_equal_data_during_rolling_upgrade(home):
             for each in writers:
                 each.stop()
             check_equal(nodes, home)
-        eventually(lambda: all(node.client.status("store.level") == 8 for node in nodes))
+        eventually(lambda: all(node.client.status("store.level") == 9 for node in nodes))
         # With the level came a secret. Members need time to learn it, and must show it after 10 s.
         writers = [write_to(each, ledger, "with a secret") for each in nodes]
         time.sleep(12)

@@ -23,7 +23,7 @@ from node import RQLITED, eventually
 from storages import Backups, directory
 from writers import Ledger
 
-LEVEL, NEXT_LEVEL = 8, 9
+LEVEL, NEXT_LEVEL = 9, 10
 OTHER_YEAR = b"2099"
 TIMEOUTS = ("-raft-heartbeat-timeout", "1s", "-raft-election-timeout", "1s",
             "-raft-leader-lease-timeout", "1s")
@@ -279,7 +279,7 @@ def test_without_the_earlier_program_only_new_data_opens(cluster, package, home)
     files = {path: path.read_bytes() for path in node.data.rglob("*")
              if path.is_file() and "lock" not in path.name}
     code, log = node.fail_to_start()
-    assert code == 1 and f"Levels below {NEXT_LEVEL} need release 0.8.0" in log
+    assert code == 1 and f"Levels below {NEXT_LEVEL} need release 0.9.0" in log
     assert all(path.read_bytes() == content for path, content in files.items())
     shutil.rmtree(node.data)
     node.start()

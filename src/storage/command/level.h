@@ -135,6 +135,12 @@ constexpr bool long_writes_share_commit(std::uint32_t level) { return level >= k
 // after the settings that clients send at their start. No result is meant to depend on that.
 constexpr bool keeps_unchanged_schema(std::uint32_t level) { return level >= kEighthLevel; }
 
+// Level 9.
+inline constexpr std::uint32_t kNinthLevel = 9;
+
+// A new idempotency key displaces the oldest key of the user who has the most.
+constexpr bool shares_keys_among_users(std::uint32_t level) { return level >= kNinthLevel; }
+
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).
 extern const std::uint32_t kLevelMax;

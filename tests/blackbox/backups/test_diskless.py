@@ -270,8 +270,8 @@ def test_held_container_refuses_an_archive_of_a_higher_level(start, make_node, d
     old = start(flags)
     archive(old, TABLE)
     for own in flags, flags[:2]:
-        code, log = make_node(*own, "-cluster-level-max", "7").fail_to_start()
-        assert code == 1 and "the archive needs cluster level 8" in log
+        code, log = make_node(*own, "-cluster-level-max", "8").fail_to_start()
+        assert code == 1 and "the archive needs cluster level 9" in log
     archive(old, [INSERT, "a"])
 
 

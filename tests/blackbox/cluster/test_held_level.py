@@ -9,7 +9,7 @@ from members import INSERT, TABLE, bootstrap
 from node import eventually, run
 from storages import Backups, directory
 
-HELD = ("-cluster-level-max", "7")
+HELD = ("-cluster-level-max", "8")
 
 
 def level(node):
@@ -19,18 +19,18 @@ def level(node):
 def test_level_rises_only_without_the_flag_and_never_falls(start_node):
     node = start_node(*HELD)
     node.client.must(TABLE, [INSERT, 1])
-    assert (level(node), node.client.status("store.level_held")) == (7, 7)
-    assert [each["level"] for each in node.client.send("GET", "/nodes").json.values()] == [7]
+    assert (level(node), node.client.status("store.level_held")) == (8, 8)
+    assert [each["level"] for each in node.client.send("GET", "/nodes").json.values()] == [8]
     node.flags = ()
     node.restart()
-    eventually(lambda: level(node) == 8)
+    eventually(lambda: level(node) == 9)
     node.client.must([INSERT, 2])
     # After the kill, only the log has the new level.
     for end in node.kill, node.stop:
         end()
         node.flags = HELD
         code, log = node.fail_to_start()
-        assert code == 1 and "needs cluster level 8" in log and "without -cluster-level-max" in log
+        assert code == 1 and "needs cluster level 9" in log and "without -cluster-level-max" in log
         node.flags = ()
         node.start()
         assert node.client.value("SELECT count(*) FROM t") == 2
@@ -42,7 +42,7 @@ def test_one_node_holds_the_level_of_a_new_cluster(make_member, holder):
     nodes[holder].flags += HELD
     bootstrap(nodes, within=20)
     nodes[1].client.must(TABLE)
-    assert [level(node) for node in nodes] == [7] * 3
+    assert [level(node) for node in nodes] == [8] * 3
 
 
 def test_node_with_the_flag_cannot_join_a_higher_level(make_member):
@@ -72,4 +72,4 @@ def test_new_cluster_begins_at_the_held_level(make_node, home, way):
             database.execute(TABLE)
         node.flags += Backups(home).restore(directory(home))
     node.start()
-    assert level(node) == 7
+    assert level(node) == 8

@@ -24,7 +24,7 @@ def delete(client, path, body):
 def node_of(node):
     return {"id": node.raft_address, "api_addr": f"http://{node.address}",
             "addr": node.raft_address, "version": "10", "voter": True, "reachable": True,
-            "leader": True, "level": 8}
+            "leader": True, "level": 9}
 
 
 def check_node(shown, node):
@@ -38,7 +38,7 @@ def test_nodes_version_2_format(node):
     assert (reply.status, reply.headers["Content-Type"]) == (200, JSON)
     assert re.fullmatch(
         r'\{"nodes":\[\{"id":"[^"]+","api_addr":"http://[^"]+","addr":"[^"]+","version":"10",'
-        r'"voter":true,"reachable":true,"leader":true,"level":8,"time":[\d.e-]+,"time_s":"[^"]+"\}\]\}',
+        r'"voter":true,"reachable":true,"leader":true,"level":9,"time":[\d.e-]+,"time_s":"[^"]+"\}\]\}',
         reply.text)
     check_node(reply.json["nodes"][0], node)
     assert len(node.client.send("GET", "/nodes?ver=2&nonvoters").json["nodes"]) == 1

@@ -20,7 +20,7 @@ from protocols.peer_port import ask
 WORDS = b"this node is of another cluster"
 # Of a node that is behind in the cluster's level, and so may run another SQLite.
 STREAM = {"Connection": "Upgrade", "Upgrade": "rqlite-raft", "Rqlite-From": "00000000000000aa",
-          "Rqlite-Address": "127.0.0.1:1", "Rqlite-Release": "8 0 3.40.1"}
+          "Rqlite-Address": "127.0.0.1:1", "Rqlite-Release": "9 0 3.40.1"}
 CLOSED = [
     ("GET", "/peer/2/meta", None, {}),
     ("GET", "/peer/2/stream", None, STREAM),
@@ -394,8 +394,8 @@ def raft_id(node):
     ("3 3 3.40.1", b"it needs a later one"),
     ("5 5 3.40.1", b"it needs a later one"),
     ("6 6 3.40.1", b"it needs a later one"),
-    ("7 7 3.40.1", b"it needs a later one"),
-    ("8 8 3.40.1", b"all members need the same")])
+    ("8 8 3.40.1", b"it needs a later one"),
+    ("9 9 3.40.1", b"all members need the same")])
 def test_stream_of_incompatible_release_is_refused(trio, release, why):
     headers = cluster_of(trio[0]) | STREAM | {"Rqlite-To": raft_id(trio[0]), "Rqlite-Release": release}
     status, text = ask(trio[0], "GET", "/peer/2/stream", None, headers)

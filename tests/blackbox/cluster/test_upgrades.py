@@ -19,7 +19,7 @@ from writers import TABLE as WRITTEN
 from writers import Ledger, Writers, numbered, plain, queued
 
 NEXT = RQLITED + "_next"  # supports one cluster level more
-LEVEL, NEXT_LEVEL = 8, 9
+LEVEL, NEXT_LEVEL = 9, 10
 
 
 # Data directories of released versions.

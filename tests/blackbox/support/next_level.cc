@@ -5,11 +5,11 @@
 
 namespace rqlite::command {
 
-const std::uint32_t kLevelMax = kEighthLevel + 1;
+const std::uint32_t kLevelMax = kNinthLevel + 1;
 const char* const kSqliteOfLevels = "3.55.0 (2026-12-07, c63252be05)";
 #ifdef NEXT_SQLITE
 const std::uint32_t kLevelMin = kLevelMax;
-const char* const kEarlierRelease = "0.8.0";
+const char* const kEarlierRelease = "0.9.0";
 #else
 const std::uint32_t kLevelMin = kFirstLevel;
 const char* const kEarlierRelease = "";
