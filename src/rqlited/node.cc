@@ -24,6 +24,7 @@
 #include "rqlited/start/stop_watch.h"
 #include "rqlited/start/suspect_database.h"
 #include "rqlited/version.h"
+#include "services/queue/spaced_numbers.h"
 #include "services/queue/write_queue.h"
 #include "storage/command/release.h"
 #include "storage/replica/members/identity.h"
@@ -523,8 +524,9 @@ Status Node::open_to_all() {
       queue::Spooler::open(spooler_options(), posix_file_system(), store_->sessions(), clock_);
   if (!spooler.ok()) return spooler.error();
   Result<queue::SequenceNumbers> numbers = queue::SequenceNumbers::open(
-      posix_file_system(), paths_.queue_numbers(), clock_, queue::SequenceNumbers::kBlock,
-      (*spooler)->highest_old_number());
+      posix_file_system(), paths_.queue_numbers(),
+      std::max(queue::first_number_at(clock_.wall_now(), store_->member().configured_node_id()),
+               (*spooler)->highest_old_number() + 1));
   if (!numbers.ok()) return numbers.error();
   const Status begun = cluster_->starts().begin(
       posix_file_system(), paths_.raft() + "/starts", store_->member().cluster_id(),

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "services/queue/spaced_numbers.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
@@ -21,6 +22,16 @@ void LocalNode::open(const Parts& parts) {
   encoded_id_ = percent_encode(parts.store.member().node_id());
   log_end_at_open_ = parts.store.consensus().status().last;
   is_open_ = true;
+}
+
+std::uint64_t LocalNode::shown_number(std::uint64_t contiguous) const {
+  if (!shows_spaced_numbers_) {
+    // A new node accepts requests before it has learned the level of its cluster.
+    const bool is_new = member().level() == command::kFirstLevel && !member().has_data().ok();
+    if ((is_new ? options_.level_max : member().level()) < command::kNinthLevel) return contiguous;
+    shows_spaced_numbers_ = true;
+  }
+  return queue::spaced(contiguous);
 }
 
 replica::Database& LocalNode::database() const { return parts_->store.database(); }

@@ -21,6 +21,7 @@
 #include "common/net/message.h"
 #include "common/net/websocket.h"
 #include "services/requests/statements.h"
+#include "storage/command/level.h"
 #include "storage/command/user.h"
 #include "storage/execution/slow_log.h"
 #include "storage/raft/types.h"
@@ -76,6 +77,8 @@ class LocalNode {
     std::string data_directory = {};
     std::string database = {};           // -database
     std::string listening_address = {};  // -http-addr
+    // The highest cluster level that this node supports, or -cluster-level-max.
+    std::uint32_t level_max = command::kLevelMax;
     RequestMemory::Options memory = {};
     net::WebSockets::Options websockets = {};
     execution::SlowLog slow_log = {};
@@ -140,6 +143,9 @@ class LocalNode {
   [[nodiscard]] const std::string& encoded_id() const { return encoded_id_; }
   // The last entry of its log at open(), with the same precondition.
   [[nodiscard]] raft::Index log_end_at_open() const { return log_end_at_open_; }
+  // The number of a queued request as clients see it, with the same precondition. It is spaced from
+  // level 9 on, because until then the node may go back to a release that cannot read that form.
+  [[nodiscard]] std::uint64_t shown_number(std::uint64_t contiguous) const;
   // The three sides of the store. Precondition: is_open().
   [[nodiscard]] replica::Database& database() const;
   [[nodiscard]] replica::ClusterMember& member() const;
@@ -218,6 +224,8 @@ class LocalNode {
   std::string encoded_id_;
   raft::Index log_end_at_open_;
   std::atomic<bool> is_open_{false};
+  // Once set, it stays, or the numbers would go back.
+  mutable std::atomic<bool> shows_spaced_numbers_{false};
   std::atomic<port::Cluster*> shown_cluster_{nullptr};
   Worker letter_lister_{"letters-list"};
   Worker letter_changer_{"letters-change"};

@@ -59,10 +59,9 @@ JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Lim
   return tree;
 }
 
-JsonTree queue_status(queue::WriteQueue& queue) {
-  const queue::Report report = queue.report();
-  JsonTree tree = queue_statistics(report, queue.limits());
-  tree["max_size"] = queue.limits().capacity;
+JsonTree queue_status(const queue::Report& report, const queue::Batcher::Limits& limits) {
+  JsonTree tree = queue_statistics(report, limits);
+  tree["max_size"] = limits.capacity;
   tree["sequence_number"] = report.persisted;
   return tree;
 }

@@ -40,7 +40,7 @@ void add_cluster_metrics(MetricsText& text, port::Cluster& cluster, replica::Sto
 
 // queue.cc. `/db/queue` and `/status` share the statistics.
 JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Limits& limits);
-JsonTree queue_status(queue::WriteQueue& queue);
+JsonTree queue_status(const queue::Report& report, const queue::Batcher::Limits& limits);
 void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue);
 void add_queue_counts(CounterMaps& maps, const queue::Report& report);
 

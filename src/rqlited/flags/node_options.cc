@@ -156,6 +156,7 @@ http::LocalNode::Options api_options(const Options& options, const OpenFiles& sh
   api.copies = options.vacuum_into_dir;
   api.data_directory = options.data_directory;
   api.database = options.database;
+  api.level_max = options.held(command::kLevelMax);
   // A request that is alone leaves a quarter to caches, stacks and small requests.
   api.memory = {&budget, std::max(options.request_memory, memory_limit() / 4 * 3),
                 memory_limit_counts_untouched(), allocatable_bytes};

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "common/base/log.h"
+#include "services/queue/spaced_numbers.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/members/cluster_member.h"
 
@@ -97,17 +98,17 @@ void say_what_is_left(const queue::WriteQueue::Left& left) {
   if (spooled.count() > 0) {
     log("rqlited",
         "{} queued requests stay in the spool, numbers {} to {}: the next start delivers them",
-        spooled.count(), spooled.first, spooled.last);
+        spooled.count(), queue::spaced(spooled.first), queue::spaced(spooled.last));
   }
   if (in_doubt.count() > 0) {
     log("rqlited",
         "the outcome of {} queued requests is unknown, numbers {} to {}: ask for them by number "
         "once there is a leader again",
-        in_doubt.count(), in_doubt.first, in_doubt.last);
+        in_doubt.count(), queue::spaced(in_doubt.first), queue::spaced(in_doubt.last));
   }
   if (not_stored.count() > 0) {
     log("rqlited", "{} queued requests could not be stored, numbers {} to {}", not_stored.count(),
-        not_stored.first, not_stored.last);
+        queue::spaced(not_stored.first), queue::spaced(not_stored.last));
   }
   if (unkept_failures > 0) {
     log("rqlited", "the dead letters of {} failed requests could not be written", unkept_failures);

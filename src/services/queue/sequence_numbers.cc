@@ -14,20 +14,13 @@ Bytes encode(std::uint64_t bound) {
 }  // namespace
 
 Result<SequenceNumbers> SequenceNumbers::open(FileSystem& files, const std::string& path,
-                                              const Clock& clock, std::uint64_t block,
-                                              std::uint64_t used) {
+                                              std::uint64_t earliest, std::uint64_t block) {
   Result<SlotFile> file = SlotFile::open(files, path, encode(0));
   if (!file.ok()) return file.error();
   if (file->value().size() != sizeof(std::uint64_t)) {
     return Status(Code::kFailed, path + " does not hold a sequence number");
   }
-  const auto before = load_number<std::uint64_t>(file->value().data());
-  const std::int64_t now =
-      std::chrono::duration_cast<std::chrono::nanoseconds>(clock.wall_now().time_since_epoch())
-          .count();
-  // 0 is not a valid number, and a clock before 1970 is not a valid start.
-  const std::uint64_t first =
-      std::max({static_cast<std::uint64_t>(std::max<std::int64_t>(now, 1)), before, used + 1});
+  const std::uint64_t first = std::max(earliest, load_number<std::uint64_t>(file->value().data()));
   if (Status status = file->replace(encode(first + block)); !status.ok()) return status;
   return SequenceNumbers(std::move(*file), block, first, first + block);
 }

@@ -4,28 +4,28 @@
 #include <optional>
 #include <string>
 
-#include "common/base/clock.h"
 #include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "common/base/slot_file.h"
 
 namespace rqlite::queue {
 
-// Assigns the numbers of accepted requests. They start at the wall clock in nanoseconds, grow by
-// one, and never repeat or decrease on this node, even if its clock changes between two starts.
+// Assigns the numbers of accepted requests. They grow by one, and never repeat or decrease on this
+// node, even if its clock changes between two starts. spaced_numbers.h has the form that clients
+// see.
 //
 // To avoid a disk write for each number, an upper bound is made durable before any number below it
-// is assigned. If the clock is behind that bound at a start, the numbers start at the bound. Not
+// is assigned. The next start begins at that bound or above it. Not
 // thread-safe, except that extend() may run concurrently with next().
 class SequenceNumbers {
  public:
-  static constexpr std::uint64_t kBlock = 1'000'000'000;
+  static constexpr std::uint64_t kBlock = 10'000'000;
 
   // `path` is the file with the bound. `block` is how many numbers one write covers, and the most
-  // that a restart can skip. Numbers up to `used` are taken, even if the file was lost.
+  // that a restart can skip. The numbers begin at `earliest` if the bound is lower, or the file was
+  // lost. Precondition: `earliest` is not 0.
   static Result<SequenceNumbers> open(FileSystem& files, const std::string& path,
-                                      const Clock& clock, std::uint64_t block = kBlock,
-                                      std::uint64_t used = 0);
+                                      std::uint64_t earliest, std::uint64_t block = kBlock);
 
   // The first number of this start.
   [[nodiscard]] std::uint64_t first() const { return first_; }

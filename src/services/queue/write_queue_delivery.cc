@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/queue/spaced_numbers.h"
 #include "services/queue/spool/spooled_request.h"
 #include "services/queue/write_queue.h"
 
@@ -178,7 +179,8 @@ void WriteQueue::on_failed(std::uint64_t first, const Status& why) {
       account_ = pacing::after_failure(account_, why.code(), clock_.now());
   }
   if (failure == Pipeline::Failure::kReplaced)
-    log("queue", "cannot store the batch that starts at sequence number {}: {}", first, why.text());
+    log("queue", "cannot store the batch that starts at sequence number {}: {}", spaced(first),
+        why.text());
   changed_.notify_one();
 }
 

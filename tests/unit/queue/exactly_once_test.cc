@@ -15,6 +15,7 @@
 #include "queue/fake_consensus.h"
 #include "queue/ledger.h"
 #include "queue/queue_fixture.h"
+#include "services/queue/spaced_numbers.h"
 #include "storage/command/request.h"
 
 namespace rqlite::queue {
@@ -65,7 +66,8 @@ class Simulation {
         consensus_(seed * 31, {}),
         limits_{random_waiting(random_), random_under_way(random_)} {
     EXPECT_TRUE(files_.make_directories("/data").ok());
-    auto numbers = SequenceNumbers::open(files_, "/data/numbers", clock_, /*block=*/20);
+    auto numbers = SequenceNumbers::open(files_, "/data/numbers",
+                                         first_number_at(clock_.wall_now(), "node"), /*block=*/20);
     EXPECT_TRUE(numbers.ok());
     first_ = numbers->first();
     queue_ = std::make_unique<WriteQueue>(limits_, std::move(*numbers), consensus_, clock_);
@@ -184,7 +186,8 @@ class ExactlyOnceTest : public ::testing::Test {
     progress_.emplace(*consensus_);
     limits_ = {random_waiting(random_), random_under_way(random_)};
     (void)files_.make_directories("/data");
-    auto numbers = SequenceNumbers::open(files_, "/data/numbers", clock_, /*block=*/20);
+    auto numbers = SequenceNumbers::open(files_, "/data/numbers",
+                                         first_number_at(clock_.wall_now(), "node"), /*block=*/20);
     ASSERT_TRUE(numbers.ok());
     queue_ = std::make_unique<WriteQueue>(limits_, std::move(*numbers), *consensus_, clock_);
     queue_->start();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "services/queue/spaced_numbers.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 
@@ -41,7 +42,8 @@ PacedNode::PacedNode(WriterModel::Options options)
   CHECK(files_.make_directories("/data").ok());
   sessions_.members_changed({{{writer_.raft_id(), "node"}}, {}, command::kLevelMax});
   auto spooler = Spooler::open({.spool = {.directory = "/data/queue"}}, files_, sessions_, clock_);
-  auto numbers = SequenceNumbers::open(files_, "/data/numbers", clock_);
+  auto numbers =
+      SequenceNumbers::open(files_, "/data/numbers", first_number_at(clock_.wall_now(), "node"));
   CHECK(spooler.ok() && numbers.ok());
   first_number_ = numbers->first();
   queue_ = std::make_unique<WriteQueue>(WriteQueue::Limits(), std::move(*numbers), writer_, clock_,

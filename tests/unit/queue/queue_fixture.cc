@@ -1,5 +1,6 @@
 #include "queue/queue_fixture.h"
 
+#include "services/queue/spaced_numbers.h"
 #include "storage/command/command.h"
 
 namespace rqlite::queue {
@@ -148,7 +149,8 @@ WriteQueueTest::WriteQueueTest(WriteQueue::Limits limits) {
 
 void WriteQueueTest::restart(WriteQueue::Limits limits, std::uint64_t numbers_block) {
   queue_.reset();
-  auto numbers = SequenceNumbers::open(files_, "/data/numbers", clock_, numbers_block);
+  auto numbers = SequenceNumbers::open(files_, "/data/numbers",
+                                       first_number_at(clock_.wall_now(), "node"), numbers_block);
   EXPECT_TRUE(numbers.ok());
   first_ = numbers->first();
   queue_ = std::make_unique<WriteQueue>(limits, std::move(*numbers), target_, clock_);

@@ -2,34 +2,23 @@
 
 #include <gtest/gtest.h>
 
-#include "fakes/fake_clock.h"
 #include "fakes/seeds.h"
 #include "fakes/sim_file_system.h"
 
 namespace rqlite::queue {
 namespace {
 
-using namespace std::chrono_literals;
-
-constexpr std::uint64_t kStart = 1'000'000'000'000;  // the wall clock at the start of each test
-
-WallTime wall(std::uint64_t nanoseconds) {
-  return WallTime(std::chrono::duration_cast<WallTime::duration>(
-      std::chrono::nanoseconds(static_cast<std::int64_t>(nanoseconds))));
-}
+constexpr std::uint64_t kStart = 1'000'000'000'000;
 
 // In these tests, one write of the bound covers 100 numbers.
 class SequenceNumbersTest : public ::testing::Test {
  protected:
   static constexpr std::uint64_t kBlock = 100;
 
-  SequenceNumbersTest() {
-    EXPECT_TRUE(files_.make_directories("/data").ok());
-    clock_.set_wall(wall(kStart));
-  }
+  SequenceNumbersTest() { EXPECT_TRUE(files_.make_directories("/data").ok()); }
 
   Result<SequenceNumbers> open() {
-    return SequenceNumbers::open(files_, "/data/numbers", clock_, kBlock);
+    return SequenceNumbers::open(files_, "/data/numbers", earliest_, kBlock);
   }
   // Starts, takes `count` numbers, and returns the last one.
   std::uint64_t start_and_take(std::uint64_t count) {
@@ -41,7 +30,7 @@ class SequenceNumbersTest : public ::testing::Test {
   }
 
   SimFileSystem files_;
-  FakeClock clock_;
+  std::uint64_t earliest_ = kStart;  // what the clock says at a start
 };
 
 TEST_F(SequenceNumbersTest, StartAtTheClockAndGrowByOne) {
@@ -52,25 +41,9 @@ TEST_F(SequenceNumbersTest, StartAtTheClockAndGrowByOne) {
   EXPECT_EQ(numbers->next(), kStart + 2);
 }
 
-TEST_F(SequenceNumbersTest, ClockBefore1970IsAccepted) {
-  clock_.set_wall(WallTime(-5h));
-  EXPECT_EQ(start_and_take(3), 3U);
-  EXPECT_EQ(start_and_take(1), 1 + kBlock);
-}
-
-TEST_F(SequenceNumbersTest, GrowByOneWhateverTheClockDoes) {
-  Result<SequenceNumbers> numbers = open();
-  ASSERT_TRUE(numbers.ok());
-  EXPECT_EQ(numbers->next(), kStart);
-  clock_.set_wall(wall(5 * kStart));
-  EXPECT_EQ(numbers->next(), kStart + 1);
-  clock_.set_wall(wall(1));
-  EXPECT_EQ(numbers->next(), kStart + 2);
-}
-
 TEST_F(SequenceNumbersTest, AStartAtALaterTimeBeginsThere) {
   start_and_take(3);
-  clock_.set_wall(wall(2 * kStart));
+  earliest_ = 2 * kStart;
   EXPECT_EQ(start_and_take(1), 2 * kStart);
 }
 
@@ -81,9 +54,9 @@ TEST_F(SequenceNumbersTest, StartsAtSameTimeShareNoNumber) {
 
 TEST_F(SequenceNumbersTest, ClockSetBackRepeatsNoNumber) {
   start_and_take(3);
-  clock_.set_wall(wall(7));
+  earliest_ = 7;
   EXPECT_EQ(start_and_take(3), kStart + kBlock + 2);
-  clock_.set_wall(wall(0));
+  earliest_ = 1;
   EXPECT_EQ(start_and_take(1), kStart + 2 * kBlock);
 }
 
@@ -141,10 +114,10 @@ TEST_F(SequenceNumbersTest, NoNumberComesTwiceAfterACrashAtAnyWrite) {
     ASSERT_TRUE(files.make_directories("/data").ok());
     std::uint64_t highest = 0;
     for (int start = 0; start < 10; start++) {
-      clock_.set_wall(wall(kStart + random.below(1000)));
+      earliest_ = kStart + random.below(1000);
       if (random.chance(0.8)) files.freeze_after(random.below(12));
       Result<SequenceNumbers> numbers =
-          SequenceNumbers::open(files, "/data/numbers", clock_, kBlock);
+          SequenceNumbers::open(files, "/data/numbers", earliest_, kBlock);
       for (std::uint64_t i = random.below(500); numbers.ok() && i > 0; i--) {
         const std::optional<std::uint64_t> next = numbers->next();
         if (next) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "services/queue/spaced_numbers.h"
 #include "storage/command/command.h"
 
 namespace rqlite::queue {
@@ -92,8 +93,10 @@ Status SpooledQueue::start() {
   failure = {};
   auto spooler = Spooler::open(options, files, cluster.here, clock);
   if (!spooler.ok()) return spooler.error();
-  auto numbers = SequenceNumbers::open(numbers_disk, "/numbers", clock, 100'000,
-                                       (*spooler)->highest_old_number());
+  auto numbers = SequenceNumbers::open(
+      numbers_disk, "/numbers",
+      std::max(first_number_at(clock.wall_now(), "node"), (*spooler)->highest_old_number() + 1),
+      100'000);
   if (!numbers.ok()) return numbers.error();
   queue = std::make_unique<WriteQueue>(limits, std::move(*numbers), cluster, clock,
                                        std::move(*spooler));

@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "services/queue/spaced_numbers.h"
 #include "storage/command/command.h"
 #include "storage/command/request.h"
 #include "storage/raft/message.h"
@@ -171,8 +172,9 @@ Status SimNode::open_api() {
   if (!spooler.ok()) return spooler.error();
   if (dies_at_ms_ == 0) unsynced_from_ms_ = UINT64_MAX;
   constexpr std::uint64_t kNumbersBlock = 100;
-  Result<queue::SequenceNumbers> numbers =
-      queue::SequenceNumbers::open(files_, kPaths.queue_numbers(), world_.clock, kNumbersBlock);
+  Result<queue::SequenceNumbers> numbers = queue::SequenceNumbers::open(
+      files_, kPaths.queue_numbers(),
+      queue::first_number_at(world_.clock.wall_now(), id_.to_string()), kNumbersBlock);
   if (!numbers.ok()) return numbers.error();
   api_ = std::make_unique<SimApi>(*this, world_, std::move(*numbers), std::move(*spooler));
   world_.figures.replayed += api_->queue().report().backlog;

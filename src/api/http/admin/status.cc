@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/http/queue/queue_state.h"
 #include "api/http/request_options.h"
 #include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
@@ -31,7 +32,8 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
     monitoring::add_store_status(tree, *store, node.disk().last());
     monitoring::add_cluster_status(tree, *node.cluster());
     tree["store"]["scrub"] = monitoring::scrub_status(store->report().damage, node.scrubber());
-    tree["http"]["queue"]["_default"] = monitoring::queue_status(*node.queue());
+    tree["http"]["queue"]["_default"] =
+        monitoring::queue_status(shown_report(node), node.queue()->limits());
     tree["transactions"] = monitoring::transactions_status(node.transactions().host().report(),
                                                            node.database().past_bytes());
   }

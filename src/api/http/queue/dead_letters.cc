@@ -36,7 +36,7 @@ constexpr std::chrono::minutes kRemoteResendTimeout{5};
 
 // The letters that a request is about.
 struct LetterSelection {
-  queue::DeadLetters::Range range;
+  queue::DeadLetters::Range range;  // as the client has written it, until with_contiguous_range()
   queue::LetterFilter filter;
   std::uint64_t limit = UINT64_MAX;
 };
@@ -105,6 +105,12 @@ Result<LetterSelection> select_letters(const net::Request& request) {
   return selection;
 }
 
+LetterSelection with_contiguous_range(LocalNode& node, LetterSelection selection) {
+  selection.range = {numbers_next_to(node, selection.range.first).from,
+                     numbers_next_to(node, selection.range.last).to};
+  return selection;
+}
+
 // The other member whose letters up to `last` the client means; nullopt: this node. An error if
 // that is not certain, and the request could remove letters that the client has never seen.
 Result<std::optional<std::string>> owner_of_letters(LocalNode& node, const net::Request& request,
@@ -112,16 +118,13 @@ Result<std::optional<std::string>> owner_of_letters(LocalNode& node, const net::
   if (request.parameters.has("node")) return other_node_named(node, request.parameters);
   const std::optional<std::string> other = other_node_with(node, last);
   const bool is_own = is_own_number(node, last);
-  // Numbers count nanoseconds since 1970. One far in the future is not from a list, and means
-  // "all".
-  const Nanos next_year = node.clock().wall_now().time_since_epoch() + std::chrono::years(1);
-  const bool is_from_list = last < static_cast<std::uint64_t>(next_year.count());
+  const bool is_from_list = !queue::is_beyond_all_numbers(last);
   const bool is_unclear = is_own ? other.has_value()
                                  : !other && request.parameters.has("to") && is_from_list &&
                                        node.member().membership().entries().size() > 1;
   if (request.method == "DELETE" && is_unclear) {
-    return invalid(
-        fmt::format("nothing is removed: add node=<id> to say which node has number {}", last));
+    return invalid(fmt::format("nothing is removed: add node=<id> to say which node has number {}",
+                               node.shown_number(last)));
   }
   return is_own ? std::nullopt : other;
 }
@@ -166,6 +169,31 @@ bool reads_back_as(Bytes json, BytesView statements) {
          command::RequestReader(command::first_request(parsed->encoded)).statements() == statements;
 }
 
+// Appends the letter as one line of JSON, whose `statements` are a body for /db/execute.
+// `reader` is the name of the user who gets the line, and who would send that body.
+void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::uint64_t number,
+                      std::string_view node_id, std::string_view reader) {
+  const BytesView encoded = command::first_request(letter.encoded);
+  const command::RequestReader request(encoded);
+  JsonMembers json;
+  json.add_json("sequence_number", std::to_string(number));
+  json.add("node", node_id);
+  json.add("time", json::date_of_time(WallTime(std::chrono::milliseconds(letter.accepted_ms))));
+  json.add_unless_empty("user", request.user().name);
+  json.add("error", letter.error);
+  if (request.flags().transaction) json.add_json("transaction", "true");
+  if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");
+  if (letter.depends_on_stored) json.add_json("depends_on_stored", "true");
+  const Bytes statements = statements_json(encoded);
+  // A trigger or a default may store current_user().
+  const bool is_of_other_user = !request.user().name.empty() && request.user().name != reader;
+  if (is_of_other_user || request.flags().spreads_keys ||
+      !reads_back_as(statements, request.statements()))
+    json.add_json("inexact", "true");
+  json.add_json("statements", statements);
+  to.append(json.to_json()).append("\n");
+}
+
 void list_letters(LocalNode& node, LetterSelection selection, std::string_view reader,
                   net::Reply& reply) {
   const std::unique_ptr<net::BodyStream> body =
@@ -177,7 +205,7 @@ void list_letters(LocalNode& node, LetterSelection selection, std::string_view r
           if (!selection.filter.selects_part_of(each)) continue;
           if (selection.limit-- == 0) return false;
           Bytes line;
-          append_json_line(line, each, node_id, reader);
+          append_json_line(line, each, node.shown_number(each.number), node_id, reader);
           if (!body->write(line)) return false;
         }
         return true;
@@ -271,34 +299,11 @@ void resend_letters(LocalNode& node, const net::Request& request, const LetterSe
 
 }  // namespace
 
-void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::string_view node_id,
-                      std::string_view reader) {
-  const BytesView encoded = command::first_request(letter.encoded);
-  const command::RequestReader request(encoded);
-  JsonMembers json;
-  json.add_json("sequence_number", std::to_string(letter.number));
-  json.add("node", node_id);
-  json.add("time", json::date_of_time(WallTime(std::chrono::milliseconds(letter.accepted_ms))));
-  json.add_unless_empty("user", request.user().name);
-  json.add("error", letter.error);
-  if (request.flags().transaction) json.add_json("transaction", "true");
-  if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");
-  if (letter.depends_on_stored) json.add_json("depends_on_stored", "true");
-  const Bytes statements = statements_json(encoded);
-  // A trigger or a default may store current_user().
-  const bool is_of_other_user = !request.user().name.empty() && request.user().name != reader;
-  if (is_of_other_user || request.flags().spreads_keys ||
-      !reads_back_as(statements, request.statements()))
-    json.add_json("inexact", "true");
-  json.add_json("statements", statements);
-  to.append(json.to_json()).append("\n");
-}
-
 void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   const Result<LetterSelection> selection = select_letters(request);
   if (!selection.ok()) return reply->send(net::Response::text(400, selection.error().text()));
   if (!node.is_open()) return reply->send(not_open_yet());
-  const LetterSelection& selected = *selection;
+  const LetterSelection selected = with_contiguous_range(node, *selection);
   const Result<std::optional<std::string>> owner =
       owner_of_letters(node, request, selected.range.last);
   if (!owner.ok())

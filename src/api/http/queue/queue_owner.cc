@@ -77,6 +77,11 @@ std::optional<std::string> other_node_named(LocalNode& node, const net::Paramete
   return is_self ? std::nullopt : std::optional(id);
 }
 
+queue::Neighbors numbers_next_to(LocalNode& node, std::uint64_t given) {
+  // Numbers used to follow the clock, so one that was decades ahead has left some that look spaced.
+  return is_own_number(node, given) ? queue::Neighbors{given, given} : queue::contiguous(given);
+}
+
 bool is_own_number(LocalNode& node, std::uint64_t number) {
   return node.queue()->progress(number) != queue::Progress::kUnknown ||
          node.queue()->dead_letters().covers(number) ||

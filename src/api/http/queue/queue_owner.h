@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/net/message.h"
+#include "services/queue/spaced_numbers.h"
 
 namespace rqlite::http {
 
@@ -31,6 +32,11 @@ inline net::Response with_node(net::Response response, const LocalNode& node) {
 // The parameter `node`, unless it is absent or names this node.
 std::optional<std::string> other_node_named(LocalNode& node, const net::Parameters& parameters);
 
+// The contiguous numbers that a number from a client stands for, in either of its forms.
+queue::Neighbors numbers_next_to(LocalNode& node, std::uint64_t given);
+
+// These two take contiguous numbers.
+//
 // Whether this node has a record of having given out the number.
 bool is_own_number(LocalNode& node, std::uint64_t number);
 // Another member whose queue has delivered a request with this number.

@@ -37,12 +37,13 @@ struct Question {
   std::shared_ptr<net::Reply> reply;
   const LocalNode* node;
   std::optional<std::string> node_id;  // of the queue's node; nullopt: this node
-  std::uint64_t number = 0;
-  std::uint64_t ticket = 0;  // of the wait; connection's thread only
+  std::uint64_t given = 0;             // the number as the client has written it
+  std::uint64_t number = 0;            // its contiguous form; 0 if it can name no request
+  std::uint64_t ticket = 0;            // of the wait; connection's thread only
 };
 
 net::Response state_of(const Question& asked, std::string_view state, Bytes results = {}) {
-  Bytes json = "{\"sequence_number\":" + std::to_string(asked.number) + ",\"state\":\"";
+  Bytes json = "{\"sequence_number\":" + std::to_string(asked.given) + ",\"state\":\"";
   json.append(state).append("\"").append(results).append("}");
   return with_node(json_response(std::move(json), asked.options.format.pretty),
                    asked.node_id ? percent_encode(*asked.node_id) : asked.node->encoded_id());
@@ -133,7 +134,7 @@ void answer_when_settled(const std::shared_ptr<Question>& asked, std::chrono::na
                      const auto waiting = weak.lock();
                      if (!waiting) return std::nullopt;
                      stop_waiting(*waiting);
-                     return with_node(queue_wait_timeout(waiting->number), *waiting->node);
+                     return with_node(queue_wait_timeout(waiting->given), *waiting->node);
                    });
   // The queue's callback owns the question until it is answered.
   asked->ticket =
@@ -141,12 +142,13 @@ void answer_when_settled(const std::shared_ptr<Question>& asked, std::chrono::na
 }
 
 // The newest failures, for users without sequence numbers.
-JsonTree last_failures(const std::vector<dedup::QueueSessions::FailedRequest>& failures) {
+JsonTree last_failures(const LocalNode& node,
+                       const std::vector<dedup::QueueSessions::FailedRequest>& failures) {
   std::vector<JsonTree> list;
   for (const auto& each : failures) {
     const std::optional<command::RequestResult> result = command::decode_result(each.result);
     JsonTree& failure = list.emplace_back(JsonTree::record());
-    failure["sequence_number"] = each.number;
+    failure["sequence_number"] = node.shown_number(each.number);
     failure["error"] = result ? result->first_error() : "";
   }
   return JsonTree::array(std::move(list));
@@ -193,7 +195,7 @@ JsonTree senders_of(const queue::SenderCounts::Report& report) {
 
 Bytes own_queue_json(LocalNode& node) {
   queue::WriteQueue& queue = *node.queue();
-  const queue::Report report = queue.report();
+  const queue::Report report = shown_report(node);
   JsonTree tree = monitoring::queue_statistics(report, queue.limits());
   tree["capacity"] = queue.limits().capacity;
   tree["waiting_for_room"] = report.waiting_for_room;
@@ -205,13 +207,13 @@ Bytes own_queue_json(LocalNode& node) {
   tree["persisted"] = report.persisted;
   tree["oldest_age"] = format_duration(report.oldest_age);
   const auto failures = node.database().last_failures(node.member().node_id(), kLastFailures);
-  if (!failures.empty()) tree["last_failures"] = last_failures(failures);
+  if (!failures.empty()) tree["last_failures"] = last_failures(node, failures);
   tree["node"] = node.member().node_id();
   if (const queue::DeadLetters::Summary summary = queue.dead_letters().summary();
       !summary.groups.empty()) {
     tree["dead_letter_summary"] = dead_letter_summary(summary.groups);
-    // JavaScript would round a number.
-    tree["last_dead_letter"] = std::to_string(summary.last_number);
+    // JavaScript would round a number that is not spaced.
+    tree["last_dead_letter"] = std::to_string(node.shown_number(summary.last_number));
   }
   return tree.to_json();
 }
@@ -245,20 +247,30 @@ void whole_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
 
 }  // namespace
 
+queue::Report shown_report(const LocalNode& node) {
+  queue::Report report = node.queue()->report();
+  for (std::uint64_t* number : {&report.accepted, &report.persisted, &report.applied}) {
+    *number = node.shown_number(*number);
+  }
+  return report;
+}
+
 void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());
   const net::Parameters& parameters = request.parameters;
   if (!parameters.has("sequence_number"))
     return whole_queue(node, std::move(request), std::move(reply));
-  const std::optional<std::uint64_t> number = to_number(parameters.text("sequence_number", ""));
-  if (!number) return reply->send(net::Response::text(400, "sequence_number is not a number"));
-  const bool seeks_owner = !parameters.has("node") && !is_own_number(node, *number);
+  const std::optional<std::uint64_t> given = to_number(parameters.text("sequence_number", ""));
+  if (!given) return reply->send(net::Response::text(400, "sequence_number is not a number"));
+  const queue::Neighbors named = numbers_next_to(node, *given);
+  const std::uint64_t number = named.from == named.to ? named.to : 0;
+  const bool seeks_owner = !parameters.has("node") && !is_own_number(node, number);
   const std::optional<std::string> other =
-      seeks_owner ? other_node_with(node, *number) : other_node_named(node, parameters);
+      seeks_owner ? other_node_with(node, number) : other_node_named(node, parameters);
   const auto asked = std::make_shared<Question>(
-      Question{RequestOptions(parameters, node.counters()), reply, &node, other, *number});
+      Question{RequestOptions(parameters, node.counters()), reply, &node, other, *given, number});
   // Only the accepting node knows a request that is not executed yet.
-  if (other && node.database().verdict(*other, *number).state == QueueState::kUnknown) {
+  if (other && node.database().verdict(*other, number).state == QueueState::kUnknown) {
     const Nanos waits =
         parameters.has("wait") ? std::min<Nanos>(timeout_of(parameters), 24h) : Nanos(0);
     return forward_to_node(node, *other, std::move(request), waits + kQueueStateTimeout,
@@ -266,7 +278,7 @@ void queue_state(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   }
   // After a restart, the store may know the outcome before the queue has looked it up.
   const bool is_known = progress(*asked) == Progress::kReplaying &&
-                        node.database().verdict(*number).state != QueueState::kUnknown;
+                        node.database().verdict(number).state != QueueState::kUnknown;
   if (!asked->node_id && !is_known && parameters.has("wait")) {
     return answer_when_settled(asked, parameters.duration("timeout", kDefaultTimeout));
   }

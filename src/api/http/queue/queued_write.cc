@@ -60,7 +60,8 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
   // Waits until the request's dead letter, if it has one, would survive a crash.
   void respond_when_safe(QueuedOutcome outcome);
   [[nodiscard]] net::Response response_to(const QueuedOutcome& outcome) const;
-  [[nodiscard]] net::Response results_of(const QueuedOutcome& outcome, int status) const;
+  [[nodiscard]] net::Response results_of(const QueuedOutcome& outcome, std::uint64_t shown_number,
+                                         int status) const;
 
   LocalNode& node_;
   queue::WriteQueue& queue_;
@@ -208,12 +209,14 @@ void QueuedWrite::respond_when_safe(QueuedOutcome outcome) {
 
 net::Response QueuedWrite::response_to(const QueuedOutcome& outcome) const {
   const int status = queued_status(client_, outcome.state, outcome.is_safe);
-  if (status == 408) return with_node(queue_wait_timeout(outcome.number), node_);
-  net::Response response = with_outcome(results_of(outcome, status), outcome.effect);
-  return with_node(with_number(std::move(response), outcome.number), node_);
+  const std::uint64_t number = node_.shown_number(outcome.number);
+  if (status == 408) return with_node(queue_wait_timeout(number), node_);
+  net::Response response = with_outcome(results_of(outcome, number, status), outcome.effect);
+  return with_node(with_number(std::move(response), number), node_);
 }
 
-net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, int status) const {
+net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, std::uint64_t shown_number,
+                                      int status) const {
   const command::RequestResult& result = outcome.result;
   if (outcome.state == QueuedState::kInDoubt) return failed_request(options_, result.error);
   if (status == 503 && result.key != command::RequestResult::Key::kReused) {
@@ -224,7 +227,7 @@ net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, int status) 
             (has_run ? ". Nothing is stored, and the dead letters are full: see /db/queue" : "")));
   }
   results::ResultsJson::Envelope envelope = options_.envelope();
-  envelope.sequence_number = outcome.number;
+  envelope.sequence_number = shown_number;
   envelope.error = result.error;
   if (options_.raft_index && outcome.state != QueuedState::kQueued)
     envelope.raft_index = outcome.index.value();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/queue/spaced_numbers.h"
 
 namespace rqlite::queue {
 
@@ -317,7 +318,7 @@ Result<std::uint64_t> DeadLetters::remove(Range range, const LetterFilter& filte
   return Status(Code::kInvalid,
                 fmt::format("removed {} dead letters, but {} others are in the queue again and "
                             "will be executed, the first with number {}",
-                            *removed, resent.size(), *resent.begin()));
+                            *removed, resent.size(), spaced(*resent.begin())));
 }
 
 Status DeadLetters::discard_unwritten(const Selector& is_selected) {

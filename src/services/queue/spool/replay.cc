@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "services/queue/spaced_numbers.h"
 #include "services/queue/spool/spooled_request.h"
 #include "storage/command/level.h"
 
@@ -22,7 +23,7 @@ Replay::Replay(Limits limits, std::deque<OldStream> streams, Dependencies depend
   for (OldStream& each : streams) {
     if (each.settled() == each.last() && each.settle(each.last()).ok()) continue;
     log("queue", "the spool has {} requests of an earlier start, numbers {} to {}",
-        each.last() - each.settled(), each.settled() + 1, each.last());
+        each.last() - each.settled(), spaced(each.settled() + 1), spaced(each.last()));
     streams_.push_back(std::move(each));
   }
 }
@@ -207,7 +208,7 @@ void Replay::note_lost(std::uint64_t requests) {
   if (requests == 0) return;
   progress_.lost_requests += requests;
   warn("queue", "{} requests after number {} are lost from the spool", requests,
-       streams_.front().settled());
+       spaced(streams_.front().settled()));
 }
 
 Replay::Progress Replay::progress() const {

@@ -6,6 +6,7 @@
 
 #include "common/base/log.h"
 #include "services/queue/due.h"
+#include "services/queue/spaced_numbers.h"
 #include "services/queue/spool/spooled_request.h"
 
 namespace rqlite::queue {
@@ -203,7 +204,8 @@ std::vector<Request> Spooler::read_backlog(TimePoint now) {
   }
   if (const auto lost = std::ranges::count_if(requests, is_lost); lost > 0) {
     lost_requests_ += lost;
-    warn("queue", "{} requests after number {} are lost from the spool", lost, wanted.first - 1);
+    warn("queue", "{} requests after number {} are lost from the spool", lost,
+         spaced(wanted.first - 1));
   }
   return requests;
 }
