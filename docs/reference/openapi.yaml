@@ -2336,7 +2336,9 @@ components:
         text/plain:
           schema: {type: string}
     QueueTimeout:
-      description: The queued write took longer than `timeout`. It will still run, so do not resend it.
+      description: >-
+        `wait` timed out for a flush, a lookup, or a write with an `Idempotency-Key`, which you may send again.
+        Other writes get this status only from a node that stops without a working spool.
       headers:
         X-Rqlite-Node: {$ref: "#/components/headers/QueueNode"}
         X-Rqlite-Sequence-Number: {$ref: "#/components/headers/SequenceNumber"}

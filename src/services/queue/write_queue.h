@@ -78,6 +78,11 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void when_safe(std::uint64_t number, Spooler::OnSettled then) {
     may_acknowledge(number) ? then(true) : spooler_->when_settled(number, std::move(then));
   }
+  // Calls `then` once a power cut cannot lose the requests that may_acknowledge() has confirmed. It
+  // must not block. If the queue stops first, only their waiters are called.
+  void when_synced(Spooler::OnSynced then) {
+    spooler_ ? spooler_->when_synced(std::move(then)) : then();
+  }
   // Whether this user's clients should wait for their outcomes, so that failing requests stay with
   // them. Dead letters are never dropped, and would fill the disk.
   [[nodiscard]] bool are_dead_letters_full_for(BytesView user) const {

@@ -8,7 +8,7 @@ import pytest
 from disk import MEBI, Ballast
 from node import eventually
 from pause import paused
-from queues import HOLD, INSERT, dead_letters, lines
+from queues import HOLD, INSERT, dead_letters, has_timed_out, in_background, lines
 
 PATH = "/db/queue/failed"
 ALL = f"{PATH}?to={2 ** 64 - 1}"
@@ -61,7 +61,7 @@ def test_client_whose_wait_timed_out_leaves_a_letter(start_pausable):
     node = start_pausable()
     client = node.client
     with paused(node):
-        assert client.queue([[GHOST, 1]], "wait", timeout="1ms").status == 408
+        assert has_timed_out(client.queue([[GHOST, 1]], "wait", timeout="1ms"))
     client.queue([], "wait")
     assert len(dead_letters(client)) == 1
 
@@ -211,9 +211,12 @@ def test_request_beside_the_spool_is_acknowledged_only_with_its_letter_on_disk(s
     body = [[GHOST, "x" * 100_000]]
     obstacle = node.data / "queue/failed"
     obstacle.touch()
-    assert node.client.queue(body, timeout="300ms").status == 408
+    waiting, replies = in_background(lambda: node.new_client().queue(body, timeout="1ms"))
+    eventually(lambda: "cannot write dead letters" in node.log())
+    assert not replies
     obstacle.unlink()
-    number = node.client.queue(body).number
+    waiting.join()
+    number = replies[0].number
     node.kill()
     node.start()
     assert dead_letters(node.client)[-1]["sequence_number"] == number

@@ -394,8 +394,7 @@ def test_overload_is_refused_and_loses_no_accepted_write(start_queue):
     assert node.client.queue([["INSERT INTO log(line) VALUES('after')"]], "wait").status == 200
 
     refused = [each for each in answers if each.status == 503]
-    # 408: it was accepted, and not applied in time.
-    accepted = [each for each in answers if each.status in (200, 408)]
+    accepted = [each for each in answers if each.status == 200]
     assert len(refused) + len(accepted) == len(answers)
     assert all(each.headers["Retry-After"] == "1" for each in refused)
     assert all("X-Rqlite-Sequence-Number" in each.headers for each in accepted)

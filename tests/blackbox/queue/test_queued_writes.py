@@ -1,13 +1,16 @@
 """Queued writes on one node: accepting, batching, executing and answering."""
 
+import json
 import re
+import subprocess
 import time
 
 import pytest
 
+from figures import value
 from node import eventually
 from pause import paused
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, lines, run_threads
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, has_timed_out, lines, run_threads
 from tables import BAYS, CREW
 from waiting import overtaking_queued_write
 
@@ -395,19 +398,49 @@ def test_wait_timeout_returns_sequence_number(start_pausable):
         began = time.monotonic()
         with overtaking_queued_write(node, node.client.queue([[INSERT, "first"]]).number):
             reply = node.client.queue([[INSERT, "late"]], "wait", timeout="150ms")
-        assert (reply.status, reply.text) == (408, "queue wait timeout\n")
+        assert has_timed_out(reply)
         assert time.monotonic() - began >= 0.15
-        # Or OkHttp would send it again, and it would be stored twice.
-        assert int(reply.headers["Retry-After"]) > 0
     number = int(reply.headers["X-Rqlite-Sequence-Number"])
+    assert reply.json["sequence_number"] == number
     assert node.client.ask(number, "wait").json["state"] == "applied"
     assert lines(node.client)[-1] == "late"
 
 
-@pytest.mark.parametrize("timeout", ["0", "-1s"])
-def test_wait_with_zero_timeout_returns_408_and_write_is_stored(start_pausable, timeout):
+def test_client_that_retries_stores_a_write_once_after_a_timeout(start_pausable):
     node = start_pausable()
     with paused(node):
-        assert node.client.queue([[INSERT, "a"]], "wait", timeout=timeout).status == 408
+        subprocess.run(["curl", "-s", "--noproxy", "*", "--retry", "2", "-d", json.dumps([[INSERT, "once"]]),
+                        f"http://{node.address}/db/execute?queue&wait&timeout=20ms"], check=True)
+    node.client.queue("[]", "wait")
+    assert lines(node.client) == ["once"]
+
+
+@pytest.mark.parametrize("path, body, status", [("/db/execute?queue&", [[INSERT, "a"]], 200),
+                                                ("/db/rows/log?", {"line": "a"}, 202)])
+def test_spool_is_synced_before_a_timeout_is_reported(start_pausable, path, body, status):
+    node = start_pausable("-write-queue-sync-interval", "1m")
+    with paused(node):
+        before = value(node, "rqlite_queue_spool_syncs_total")
+        assert node.client.send("POST", path + "wait&timeout=20ms", body).status == status
+        assert value(node, "rqlite_queue_spool_syncs_total") == before + 1
+
+
+def test_timeout_is_408_if_a_repetition_stores_nothing(start_pausable):
+    node = start_pausable()
+    path = "/db/execute?queue&wait&timeout=20ms"
+    with paused(node):
+        for body, headers in [([[INSERT, "a"]], {"Idempotency-Key": "k"})] * 2 + [([], {})]:
+            reply = node.client.send("POST", path, body, headers)
+            assert (reply.status, reply.text) == (408, "queue wait timeout\n")
+            assert int(reply.headers["Retry-After"]) > 0 and "X-Rqlite-Sequence-Number" in reply.headers
+    node.client.queue("[]", "wait")
+    assert lines(node.client) == ["a"]
+
+
+@pytest.mark.parametrize("timeout", ["0", "-1s"])
+def test_wait_with_zero_timeout_times_out_and_write_is_stored(start_pausable, timeout):
+    node = start_pausable()
+    with paused(node):
+        assert has_timed_out(node.client.queue([[INSERT, "a"]], "wait", timeout=timeout))
     node.client.queue("[]", "wait")
     assert lines(node.client)[-1] == "a"

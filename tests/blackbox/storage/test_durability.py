@@ -384,7 +384,7 @@ def test_queued_writes_wait_for_disk_space(start_node, small_disk):
     ballast.fill(leave=6 * MEBI)
     ledger = Ledger()
     refused = write_until_refused(client, ledger, "full", queued)
-    assert refused.status == 408 or "disk is full" in refused.text
+    assert "queue wait timeout" in refused.text or "disk is full" in refused.text
     number = client.queue([[INSERT, "patient"]]).number
     ledger.attempt("patient")
     ballast.drop()

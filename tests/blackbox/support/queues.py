@@ -24,6 +24,12 @@ def lines(client):
     return client.column("SELECT line FROM log ORDER BY id")
 
 
+def has_timed_out(reply):
+    """Whether the reply is that to a write without a key whose `wait` has timed out."""
+    errors = [reply.json["error"], *(each["error"] for each in reply.json["results"])]
+    return reply.status == 200 and [each.split(":")[0] for each in errors] == ["queue wait timeout"] * 2
+
+
 def dead_letters(client, **selection):
     reply = client.send("GET", target("/db/queue/failed", **selection))
     assert reply.status == 200, reply.text

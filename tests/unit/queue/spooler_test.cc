@@ -96,6 +96,30 @@ TEST_F(SpoolerTest, RecordIsSyncedWhenItIs100MillisecondsOld) {
   EXPECT_EQ(queue->report().spool_syncs, 1u);
 }
 
+TEST_F(SpoolerTest, ClientsThatAskForASyncShareOneAndSurviveAPowerCut) {
+  const Names names = push_without_leader(2);
+  int synced = 0;
+  for (int i = 0; i < 2; i++) queue->when_synced([&synced] { synced++; });
+  EXPECT_EQ(synced, 0);
+  work();
+  EXPECT_EQ(synced, 2);
+  EXPECT_EQ(queue->report().spool_syncs, 1u);
+  restart(Crash::kPower);
+  cluster.has_leader = true;
+  settle();
+  EXPECT_EQ(cluster.executed, names);
+}
+
+TEST_F(SpoolerTest, FailedSyncConfirmsNothing) {
+  push_without_leader(1);
+  files.fail_sync_after(0);
+  bool is_synced = false;
+  queue->when_synced([&is_synced] { is_synced = true; });
+  work();
+  EXPECT_FALSE(is_synced);
+  EXPECT_EQ(failure.code(), Code::kFailed);
+}
+
 TEST_F(SpoolerTest, RequestKeepsItsTimeOfAcceptanceFromLevelFour) {
   const auto accepted = std::chrono::floor<std::chrono::milliseconds>(clock.wall_now());
   push("a");

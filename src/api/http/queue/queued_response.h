@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 namespace rqlite::http {
 
@@ -14,6 +15,8 @@ enum class ClientReads : std::uint8_t {
 struct QueuedClient {
   ClientReads reads = ClientReads::kBody;
   bool waits = false;  // it has sent `wait`
+  // A second copy of its request would store nothing: it has an idempotency key, or no statements.
+  bool may_repeat = false;
 
   // Other clients take status 200 for success.
   [[nodiscard]] bool reads_results() const { return waits && reads == ClientReads::kBody; }
@@ -29,15 +32,19 @@ enum class QueuedState : std::uint8_t {
 };
 
 // The HTTP status for a queued request. `is_safe`: a crash of the process can lose neither the
-// request nor its dead letter.
+// request nor its dead letter. Nullopt: no status would be true yet, so the client must wait for
+// the outcome.
 //
-// A client that does not read the results gets 2xx only if it may forget the request, and 503 only
-// if it may send the request again.
-constexpr int queued_status(QueuedClient client, QueuedState state, bool is_safe) {
+// A client that does not read the results gets 2xx only if it may forget the request. Stock clients
+// repeat a request after 408 and 503. So they get these only if that stores nothing twice, or if a
+// node without a working spool stops, and cannot tell.
+constexpr std::optional<int> queued_status(QueuedClient client, QueuedState state, bool is_safe) {
   switch (state) {
     case QueuedState::kQueued:
-      if (!is_safe || client.reads_results()) return 408;
-      return client.waits ? 202 : 200;
+      if (client.may_repeat && (!is_safe || client.reads_results())) return 408;
+      if (!is_safe) return std::nullopt;
+      // gorqlite repeats a request after any status but 200, so the body reports this timeout.
+      return client.waits && !client.reads_results() ? 202 : 200;
     case QueuedState::kExecuted:
       return is_safe ? 200 : 408;
     case QueuedState::kReturned:

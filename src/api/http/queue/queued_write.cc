@@ -16,6 +16,17 @@
 namespace rqlite::http {
 namespace {
 
+// Some clients look for errors only in the results, and others only beside them.
+net::Response still_queued(results::ResultFormat format, results::ResultsJson::Envelope envelope) {
+  envelope.error =
+      "queue wait timeout: the request stays in the queue and will be executed, so do not send it "
+      "again";
+  results::ResultsJson json(format);
+  json.keep_results();
+  json.add({.error = envelope.error});
+  return net::Response::json(std::move(json).finish(envelope).json);
+}
+
 // What the queue has reported about a request.
 struct QueuedOutcome {
   QueuedState state = QueuedState::kQueued;
@@ -32,11 +43,11 @@ struct QueuedOutcome {
 class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
  public:
   QueuedWrite(LocalNode& node, const RequestOptions& options, const net::Parameters& parameters,
-              ClientReads reads, bool are_letters_full, std::shared_ptr<net::Reply> reply)
+              QueuedClient client, bool are_letters_full, std::shared_ptr<net::Reply> reply)
       : node_(node),
         queue_(*node.queue()),
         options_(options),
-        client_{reads, parameters.has("wait")},
+        client_(client),
         reply_(std::move(reply)),
         are_letters_full_(are_letters_full),
         all_results_(parameters.has("results")),
@@ -56,6 +67,7 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
 
   // Any thread may call these.
   void refuse(const Status& why) const;
+  void report_timeout(std::uint64_t number, bool is_safe);
   void respond(QueuedOutcome outcome);
   // Waits until the request's dead letter, if it has one, would survive a crash.
   void respond_when_safe(QueuedOutcome outcome);
@@ -173,9 +185,20 @@ void QueuedWrite::on_accepted(std::uint64_t number) {
 void QueuedWrite::on_timeout() {
   is_late_ = true;
   // The queue itself ends a wait for capacity.
-  if (number_ == 0 || is_decided_.exchange(true)) return;
+  if (number_ == 0) return;
+  const bool is_safe = queue_.may_acknowledge(number_);
+  const std::optional<int> status = queued_status(client_, QueuedState::kQueued, is_safe);
+  if (!status) return;
+  if (!client_.waits || *status == 408) return report_timeout(number_, is_safe);
+  // A client that reads only the status takes it for that of a write which survives a power cut.
+  queue_.when_synced(
+      [self = shared_from_this(), number = number_] { self->report_timeout(number, true); });
+}
+
+void QueuedWrite::report_timeout(std::uint64_t number, bool is_safe) {
+  if (is_decided_.exchange(true)) return;
   options_.counters->add(Counter::kQueuedExecutionsWaitTimeout);
-  respond({.number = number_, .is_safe = queue_.may_acknowledge(number_)});
+  respond({.number = number, .is_safe = is_safe});
 }
 
 void QueuedWrite::refuse(const Status& why) const {
@@ -208,7 +231,7 @@ void QueuedWrite::respond_when_safe(QueuedOutcome outcome) {
 }
 
 net::Response QueuedWrite::response_to(const QueuedOutcome& outcome) const {
-  const int status = queued_status(client_, outcome.state, outcome.is_safe);
+  const int status = queued_status(client_, outcome.state, outcome.is_safe).value_or(408);
   const std::uint64_t number = node_.shown_number(outcome.number);
   if (status == 408) return with_node(queue_wait_timeout(number), node_);
   net::Response response = with_outcome(results_of(outcome, number, status), outcome.effect);
@@ -231,6 +254,9 @@ net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, std::uint64_
   envelope.error = result.error;
   if (options_.raft_index && outcome.state != QueuedState::kQueued)
     envelope.raft_index = outcome.index.value();
+  if (outcome.state == QueuedState::kQueued && client_.reads_results()) {
+    return still_queued(options_.format, envelope);
+  }
   const bool has_results = result.error.empty() && (all_results_ || !result.ok());
   results::ResultsJson::Text text =
       has_results ? format_within(options_.memory_bytes_max, options_.format, result, envelope)
@@ -287,10 +313,13 @@ void queue_request(LocalNode& node, const net::Parameters& parameters,
                    const RequestOptions& options, Bytes encoded, ClientReads client_reads,
                    std::shared_ptr<net::Reply> reply) {
   if (!node.is_open()) return reply->send(not_open_yet());
-  const BytesView user = command::RequestReader(command::first_request(encoded)).user().name;
-  const auto write = std::make_shared<QueuedWrite>(node, options, parameters, client_reads,
-                                                   node.queue()->are_dead_letters_full_for(user),
-                                                   std::move(reply));
+  const command::RequestReader request(command::first_request(encoded));
+  const QueuedClient client{.reads = client_reads,
+                            .waits = parameters.has("wait"),
+                            .may_repeat = encoded.empty() || !request.key().empty()};
+  const auto write = std::make_shared<QueuedWrite>(
+      node, options, parameters, client,
+      node.queue()->are_dead_letters_full_for(request.user().name), std::move(reply));
   if (parameters.has("noleader") || node.options().queues_without_leader) {
     return write->push(std::move(encoded));
   }

@@ -222,6 +222,14 @@ Status Spool::maintain(std::uint64_t settled, std::uint64_t old_bytes, TimePoint
   return is_sync_due ? sync() : Status();
 }
 
+Status Spool::sync_early() {
+  {
+    MutexLock lock(mutex_);
+    if (unsynced_.empty()) return {};
+  }
+  return sync();
+}
+
 void Spool::release(std::uint64_t settled, bool is_last_due) {
   std::vector<std::string> released;
   std::size_t spares = 0;

@@ -25,10 +25,10 @@ namespace rqlite::queue {
 // of the sync that maintain() starts after Options::sync_after. A record that is settled earlier
 // causes no sync.
 // Disabled: with Options::bytes_max 0, it takes every record, keeps none, and touches no file.
-// Threads: maintain(), read() and close() belong to one thread, which may block for long. Any
-// thread may call the others; flush() and is_written() write to the operating system's cache.
-// Failure: a record that cannot be written stays in memory, where read() finds it. An error of
-// maintain() is a failed sync, after which the node must stop.
+// Threads: maintain(), sync_early(), read() and close() belong to one thread, which may block for
+// long. Any thread may call the others; flush() and is_written() write to the operating system's
+// cache. Failure: a record that cannot be written stays in memory, where read() finds it. An error
+// of maintain() is a failed sync, after which the node must stop.
 class Spool {
  public:
   struct Options {
@@ -66,6 +66,8 @@ class Spool {
   // Earlier streams occupy `old_bytes` of the limit.
   Status maintain(std::uint64_t settled, std::uint64_t old_bytes, TimePoint now)
       EXCLUDES(write_mutex_, mutex_);
+  // Syncs all records that are not settled, however young. An error is as that of maintain().
+  Status sync_early() EXCLUDES(write_mutex_, mutex_);
   // Reads a record that is not settled; numbers must not decrease. Nullopt if it is corrupt. The
   // payload is valid until the next call of this thread.
   Result<std::optional<Record>> read(std::uint64_t number) EXCLUDES(write_mutex_, mutex_);

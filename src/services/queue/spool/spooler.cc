@@ -93,19 +93,24 @@ void Spooler::wake() {
 }
 
 void Spooler::work() {
+  std::vector<OnSynced> syncing;
   {
     MutexLock lock(mutex_);
     is_woken_ = false;
+    syncing.swap(syncing_);
   }
   write_dead_letters(clock_.now());
   log_failures(clock_.now());
   call_settling(settled_);
   replay_->work(clock_.now());
   const Replay::Progress replay = replay_->progress();
-  if (const Status status = spool_.maintain(settled_, replay.bytes, clock_.now()); !status.ok()) {
+  Status status = spool_.maintain(settled_, replay.bytes, clock_.now());
+  if (status.ok() && !syncing.empty()) status = spool_.sync_early();
+  if (!status.ok()) {
     has_failed_ = true;
     return options_.on_failure(status);
   }
+  for (OnSynced& then : syncing) then();
   queue_->on_spooler_progress(read_backlog(clock_.now()), replay);
 }
 
@@ -151,6 +156,14 @@ void Spooler::when_settled(std::uint64_t number, OnSettled then) {
     }
   }
   then(false);
+}
+
+void Spooler::when_synced(OnSynced then) {
+  MutexLock lock(mutex_);
+  if (is_stopping_) return;
+  syncing_.push_back(std::move(then));
+  is_woken_ = true;
+  changed_.notify_one();
 }
 
 void Spooler::call_settling(std::uint64_t last) {
@@ -211,9 +224,11 @@ std::vector<Request> Spooler::read_backlog(TimePoint now) {
 }
 
 void Spooler::stop() {
+  std::vector<OnSynced> dropped;
   {
     MutexLock lock(mutex_);
     is_stopping_ = true;
+    dropped.swap(syncing_);
   }
   changed_.notify_one();
   thread_.join();

@@ -92,6 +92,10 @@ class Spooler {
   // Calls `then` with true once the request is settled, or with false if the spooler stops first.
   using OnSettled = std::move_only_function<void(bool)>;
   void when_settled(std::uint64_t number, OnSettled then) EXCLUDES(mutex_);
+  // Calls `then` on its thread once a power cut cannot lose the records that the spool has written
+  // so far. Callers share a sync. Never calls it if the spooler stops first.
+  using OnSynced = std::move_only_function<void()>;
+  void when_synced(OnSynced then) EXCLUDES(mutex_);
 
   // Adds the statistics of the spool and the dead letters.
   void add_to(Report& report);
@@ -143,6 +147,7 @@ class Spooler {
   // The failures of batches that have ended before an earlier one, by their first number.
   std::map<std::uint64_t, std::vector<FailedRequest>> early_ GUARDED_BY(mutex_);
   std::multimap<std::uint64_t, OnSettled> settling_ GUARDED_BY(mutex_);  // by number
+  std::vector<OnSynced> syncing_ GUARDED_BY(mutex_);
 
   Thread thread_;
 };
