@@ -2742,6 +2742,7 @@ components:
             required: [error, table, rows, dead_letters]
             properties:
               error: {type: string}
+              other_error: {type: string, description: Another error in the same letters.}
               table: {type: string}
               user: {type: string, description: "Absent for unnamed senders, and beyond the 100 largest groups."}
               rows: {type: integer, description: Each statement counts as one.}

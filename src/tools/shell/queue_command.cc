@@ -94,6 +94,12 @@ void append_as_json(Bytes& to, JsonView value) {
   to += value.is_array() ? ']' : '}';
 }
 
+// The errors of a letter, or of a group of letters.
+std::string errors_of(JsonView letter) {
+  const std::string other = escaped_member(letter, "other_error");
+  return escaped_member(letter, "error") + (other.empty() ? "" : "; also: " + other);
+}
+
 std::string letter_text(JsonView letter, std::size_t statements_max) {
   std::string text =
       escaped_member(letter, "sequence_number") + "  " + escaped_member(letter, "time");
@@ -102,7 +108,7 @@ std::string letter_text(JsonView letter, std::size_t statements_max) {
   if (escaped_member(letter, "may_have_been_stored") == "true") text += "  (may have been stored)";
   if (escaped_member(letter, "depends_on_stored") == "true")
     text += "  (depends on stored statements)";
-  text += "\n  error: " + escaped_member(letter, "error") + "\n";
+  text += "\n  error: " + errors_of(letter) + "\n";
   const std::vector<JsonView> statements = letter["statements"].elements();
   for (const JsonView each :
        std::span(statements).first(std::min(statements.size(), statements_max))) {
@@ -240,7 +246,7 @@ std::string summary_lines(const std::string& node_id, JsonView queue) {
     const std::uint64_t rows = count_of(each["rows"]);
     text += fmt::format("    {} row{}{}{}{}{}: {}\n", rows, rows == 1 ? "" : "s",
                         table.empty() ? "" : " of ", table, user.empty() ? "" : " from ", user,
-                        escaped_member(each, "error"));
+                        errors_of(each));
   }
   return text;
 }

@@ -2,6 +2,7 @@
 
 import shutil
 import time
+from urllib.parse import quote
 
 import pytest
 
@@ -55,6 +56,25 @@ def test_statements_are_a_body_that_stores_the_same_values(client):
     client.must("CREATE TABLE ghosts(v)", *body, *letter["statements"])
     rows = client.rows("SELECT typeof(v), hex(v) FROM ghosts")
     assert rows[:len(body)] == rows[len(body):]
+
+
+def test_discard_by_error_keeps_rows_that_failed_for_another_reason(start_queue):
+    node = start_queue()
+    duplicate = "UNIQUE constraint failed: log.id"
+    node.client.must("INSERT INTO log(id) VALUES(1)")
+    for rows in ([{"id": 1}], [{"id": 1}, {"id": 2, "unit": "m"}]):
+        last = node.client.send("POST", "/db/rows/log?wait", rows).number
+    node.stop()
+    node.start()
+    client = node.client
+    assert [(each["error"], each.get("other_error")) for each in client.queue_report()["dead_letter_summary"]] == [
+        (duplicate, None), (duplicate, "table log has no column named unit")]
+    discard = f"/db/queue/failed?to={last}&error={quote(duplicate)}"
+    assert client.send("DELETE", discard).json == {"removed": 1}
+    client.must("ALTER TABLE log ADD COLUMN unit")
+    client.send("POST", ALL)
+    assert client.values("SELECT id, unit FROM log") == [[1, None], [2, "m"]]
+    assert client.send("DELETE", discard).json == {"removed": 1}
 
 
 def test_client_whose_wait_timed_out_leaves_a_letter(start_pausable):

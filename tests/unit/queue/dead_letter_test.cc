@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "services/queue/letters/letter_filter.h"
 #include "storage/command/request.h"
 #include "storage/dedup/outcome_journal.h"
 
@@ -64,6 +65,52 @@ TEST(DeadLetter, RolledBackRequestIsKeptWholeAndUnmarked) {
   command::RequestResult result = failed_whole("too many rows");
   result.is_rolled_back = result.has_partial_statement = true;
   EXPECT_EQ(kept_of({"BEGIN", "a", "b; c"}, result), "[BEGIN][a][b; c]");
+}
+
+// The letter of a request with three statements.
+DeadLetter letter_of(const command::RequestResult& result, command::RequestFlags flags = {}) {
+  FailedRequest failed;
+  {
+    command::RequestBuilder builder(failed.encoded, flags);
+    for (const char* each : {"a", "b", "c"}) builder.begin_statement(each);
+  }
+  failed.set_result(result);
+  return make_dead_letter(failed);
+}
+
+bool is_discarded_by_its_error(const DeadLetter& letter) {
+  const LetterFilter filter{.error = letter.error};
+  EXPECT_TRUE(filter.selects_part_of(letter));
+  return filter.selects_whole(letter);
+}
+
+TEST(DeadLetter, IsDiscardedByAnErrorThatExplainsAllOfIt) {
+  EXPECT_TRUE(is_discarded_by_its_error(letter_of(results_like("x.x"))));
+  EXPECT_TRUE(is_discarded_by_its_error(letter_of(results_like(".x"), {.transaction = true})));
+  EXPECT_TRUE(is_discarded_by_its_error(letter_of(failed_whole("too many rows"))));
+}
+
+TEST(DeadLetter, IsNotDiscardedByOneOfSeveralErrors) {
+  command::RequestResult result = results_like("xxx");
+  result.statements[2].error = "another";
+  EXPECT_EQ(letter_of(result).other_error, "another");
+  EXPECT_FALSE(is_discarded_by_its_error(letter_of(result)));
+  const auto shortened = command::decode_result(dedup::kept_result(result, 10, true));
+  EXPECT_FALSE(is_discarded_by_its_error(letter_of(*shortened)));
+  command::RequestFlags imposed;
+  impose_transaction(imposed, command::kLevelMax);
+  EXPECT_FALSE(is_discarded_by_its_error(letter_of(results_like("x"), imposed)));
+}
+
+TEST(DeadLetter, RecordWithoutAllErrorsIsDiscardedByItsErrorOnlyIfItHasOneStatement) {
+  const auto as_earlier_release = [](const DeadLetter& letter) {
+    Bytes payload(1, '\0');
+    append_number(payload, static_cast<std::uint32_t>(letter.error.size()));
+    payload += letter.error + letter.encoded;
+    return *decode_dead_letter({1, 0, payload});
+  };
+  EXPECT_TRUE(is_discarded_by_its_error(as_earlier_release(letter_of(results_like(".x.")))));
+  EXPECT_FALSE(is_discarded_by_its_error(as_earlier_release(letter_of(results_like(".xx")))));
 }
 
 TEST(DeadLetter, KeepsAWholeTransaction) {

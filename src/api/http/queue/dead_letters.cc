@@ -181,6 +181,7 @@ void append_json_line(Bytes& to, const queue::DeadLetter& letter, std::uint64_t 
   json.add("time", json::date_of_time(WallTime(std::chrono::milliseconds(letter.accepted_ms))));
   json.add_unless_empty("user", request.user().name);
   json.add("error", letter.error);
+  json.add_unless_empty("other_error", letter.other_error);
   if (request.flags().transaction) json.add_json("transaction", "true");
   if (letter.may_have_been_stored) json.add_json("may_have_been_stored", "true");
   if (letter.depends_on_stored) json.add_json("depends_on_stored", "true");

@@ -159,6 +159,7 @@ JsonTree dead_letter_summary(const queue::LetterSummary::Groups& groups) {
   for (const auto& [cause, count] : groups) {
     JsonTree& group = list.emplace_back(JsonTree::record());
     group["error"] = cause.error;
+    if (!cause.other_error.empty()) group["other_error"] = cause.other_error;
     group["table"] = cause.table;
     if (!cause.user.empty()) group["user"] = cause.user;
     group["rows"] = count.rows;

@@ -20,7 +20,11 @@ using Key = command::RequestResult::Key;
 
 constexpr std::size_t kErrorBytesMax = 4096;
 constexpr std::size_t kLetterHeadBytes = 5;
-enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kDependsOnStored = 4 };
+enum LetterBits : std::uint8_t { kMayHaveBeenStored = 1, kDependsOnStored = 4, kHasAllErrors = 8 };
+
+constexpr BytesView kErrorsUnknown =
+    "the errors of its later statements are unknown until a resend";
+constexpr BytesView kNotExecuted = "its other statements were rolled back, or not executed";
 
 // How far the results of a request tell what it has stored.
 struct RequestShape {
@@ -110,14 +114,21 @@ Bytes part_of(command::RequestReader reader, BytesView key, command::UserView us
 
 void FailedRequest::set_result(const command::RequestResult& result) {
   BytesView first = result.error;
+  BytesView other;
   for (const command::StatementResult& each : result.statements) {
     errors.push_back(!each.error.empty() && !each.is_local);
     if (first.empty() && errors.back()) first = each.error;
+    if (other.empty() && errors.back() && result.error.empty() && each.error != first) {
+      other = each.error;
+    }
   }
   for (std::size_t i = 0; i < result.runs.size() && errors.size() <= encoded.size(); i++) {
     errors.insert(errors.end(), std::min<std::uint64_t>(result.runs[i], encoded.size()),
                   i % 2 == 1);
   }
+  // The cluster has kept only the first error of so large a result.
+  if (!result.runs.empty() && std::ranges::count(errors, true) > 1) other = kErrorsUnknown;
+  other_error = other.substr(0, kErrorBytesMax);
   key = result.key;
   error = first.substr(0, kErrorBytesMax);
   effect = command::effect_of(result);
@@ -155,6 +166,9 @@ DeadLetter make_dead_letter(const FailedRequest& failed) {
       lacks_connection_state |= !keeps[i] && shape.changes_connection[i];
     }
   }
+  // A client's own transaction fails as one. An imposed one holds back rows that have no fault.
+  const bool holds_back = reader.flags().bails && several.size() > 1 && !failed.errors.empty();
+  letter.other_error = holds_back ? kNotExecuted : failed.other_error;
   // The original of a duplicate may have had a letter too.
   letter.may_have_been_stored |= failed.may_have_been_stored || failed.key == Key::kReplayed;
   // If the request may not have run, its client may have sent it again with the same key.
@@ -171,6 +185,7 @@ bool update_dead_letter(DeadLetter& letter, const FailedRequest& copy) {
   if (reader_of(copy.encoded).key() != reader_of(letter.encoded).key()) return true;
   DeadLetter rest = make_dead_letter(copy);
   letter.error = std::move(rest.error);
+  letter.other_error = std::move(rest.other_error);
   letter.encoded = std::move(rest.encoded);
   letter.may_have_been_stored |= rest.may_have_been_stored;
   letter.depends_on_stored |= rest.depends_on_stored;
@@ -194,10 +209,13 @@ bool is_repeatable(BytesView encoded, const command::RequestResult& result) {
 
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter) {
   Bytes payload;
-  payload += static_cast<char>((letter.may_have_been_stored ? kMayHaveBeenStored : 0) |
-                               (letter.depends_on_stored ? kDependsOnStored : 0));
-  append_number(payload, static_cast<std::uint32_t>(letter.error.size()));
-  payload.append(letter.error).append(letter.encoded);
+  payload +=
+      static_cast<char>(kHasAllErrors | (letter.may_have_been_stored ? kMayHaveBeenStored : 0) |
+                        (letter.depends_on_stored ? kDependsOnStored : 0));
+  const std::string errors =
+      letter.other_error.empty() ? letter.error : letter.error + '\0' + letter.other_error;
+  append_number(payload, static_cast<std::uint32_t>(errors.size()));
+  payload.append(errors).append(letter.encoded);
   append_record(to, header, {letter.number, letter.accepted_ms, payload});
 }
 
@@ -209,12 +227,20 @@ std::optional<DeadLetter> decode_dead_letter(const Record& record) {
   if (error_bytes > rest.size() || !command::is_one_request(rest.substr(error_bytes))) {
     return std::nullopt;
   }
+  const BytesView encoded = rest.substr(error_bytes);
+  BytesView other_error = rest.substr(0, error_bytes);
+  const BytesView error = take_until(other_error, '\0');
+  if ((bits & kHasAllErrors) == 0 && other_error.empty() &&
+      !reader_of(encoded).flags().transaction && command::statements_in(encoded) > 1) {
+    other_error = kErrorsUnknown;
+  }
   return DeadLetter{.number = record.number,
                     .accepted_ms = record.accepted_ms,
-                    .error = std::string(rest.substr(0, error_bytes)),
-                    .encoded = Bytes(rest.substr(error_bytes)),
+                    .error = std::string(error),
+                    .encoded = Bytes(encoded),
                     .may_have_been_stored = (bits & kMayHaveBeenStored) != 0,
-                    .depends_on_stored = (bits & kDependsOnStored) != 0};
+                    .depends_on_stored = (bits & kDependsOnStored) != 0,
+                    .other_error = std::string(other_error)};
 }
 
 }  // namespace rqlite::queue

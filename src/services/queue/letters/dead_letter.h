@@ -29,6 +29,7 @@ struct FailedRequest {
   // With kAsResultsSay: whether each result has an error. Empty if the request has no results.
   std::vector<bool> errors = {};
   bool may_have_been_stored = false;
+  std::string other_error = {};  // as in DeadLetter
 
   // Sets all that follows from the result.
   void set_result(const command::RequestResult& result);
@@ -48,6 +49,9 @@ struct DeadLetter {
   bool may_have_been_stored = false;  // in whole or in part
   // It may depend on what earlier statements did to its connection, and these are left out.
   bool depends_on_stored = false;
+  // Empty if `error` explains all of its statements. Otherwise the first error that differs from
+  // it, or why the node cannot name one.
+  std::string other_error = {};
 
   // Its sender, as a view into `encoded`.
   [[nodiscard]] command::UserView user() const {
@@ -81,7 +85,9 @@ inline void impose_transaction(command::RequestFlags& flags, std::uint32_t clust
 }
 
 // The payload of a dead letter's record: u8 flags (1 may_have_been_stored, 2 ignored, 4
-// depends_on_stored), u32 length of the error, the error, the request.
+// depends_on_stored, 8 the errors are complete), u32 length of the errors, the error and, after a
+// NUL byte, the other error if there is one, then the request. Releases up to 0.8.0 do not set the
+// flag 8, and show both errors as one text.
 void append_dead_letter(Bytes& to, const SegmentHeader& header, const DeadLetter& letter);
 std::optional<DeadLetter> decode_dead_letter(const Record& record);
 

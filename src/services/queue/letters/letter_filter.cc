@@ -52,6 +52,7 @@ bool LetterFilter::selects_part_of(const DeadLetter& letter) const {
 }
 
 bool LetterFilter::selects_whole(const DeadLetter& letter) const {
+  if (!error.empty() && !letter.other_error.empty()) return false;
   return selects_part_of(letter) && (table.empty() || !use_of_table(letter, table).does_more);
 }
 

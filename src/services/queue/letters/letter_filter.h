@@ -26,7 +26,8 @@ struct LetterFilter {
   [[nodiscard]] bool selects_all() const { return user.empty() && table.empty() && error.empty(); }
   // Whether any of its statements is selected.
   [[nodiscard]] bool selects_part_of(const DeadLetter& letter) const;
-  // Whether all of them are, so that discarding the letter loses no row of another table.
+  // Whether all of them are, so that discarding the letter loses no row of another table, and none
+  // that has failed for another reason.
   [[nodiscard]] bool selects_whole(const DeadLetter& letter) const;
 };
 

@@ -35,7 +35,9 @@ std::map<std::string, std::uint64_t> rows_by_table(const DeadLetter& letter) {
 void LetterSummary::add(const DeadLetter& letter) {
   const std::string user(letter.user().name);
   for (const auto& [table, rows] : rows_by_table(letter)) {
-    Group cause{std::string(group_text(letter.error)), table};
+    Group cause{.error = std::string(group_text(letter.error)),
+                .table = table,
+                .other_error = std::string(group_text(letter.other_error))};
     if (counts_.size() >= kGroupsMax && !counts_.contains(cause)) cause = other_errors();
     add_count(counts_[std::move(cause)][user], {1, rows});
   }
@@ -91,7 +93,8 @@ LetterSummary::Groups LetterSummary::groups() const {
     Count rest;
     for (const auto& [user, count] : users) {
       const bool is_apart = count.rows > rows_min || (count.rows == rows_min && ties_left-- > 0);
-      add_count(is_apart ? groups[{cause.error, cause.table, user}] : rest, count);
+      add_count(is_apart ? groups[{cause.error, cause.table, user, cause.other_error}] : rest,
+                count);
     }
     if (rest.letters == 0) continue;
     add_count(groups[shared_groups++ < kGroupsMax ? cause : other_errors()], rest);

@@ -21,9 +21,10 @@ class LetterSummary {
   static constexpr std::size_t kGroupsMax = 100;
 
   struct Group {
-    std::string error;      // the letter's first one
-    std::string table;      // see written_table()
-    std::string user = {};  // empty: without a name, or users without a group of their own
+    std::string error;             // the letter's first one
+    std::string table;             // see written_table()
+    std::string user = {};         // empty: without a name, or users without a group of their own
+    std::string other_error = {};  // see DeadLetter
 
     friend auto operator<=>(const Group&, const Group&) = default;
   };

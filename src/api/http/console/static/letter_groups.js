@@ -8,6 +8,7 @@
  * @property {string} user empty: without a name, or users without a group of their own
  * @property {string} table
  * @property {string} error empty: all letters of the user
+ * @property {string} otherError that some of its letters have besides; empty: none
  * @property {number} rows
  * @property {number} letters
  */
@@ -18,16 +19,22 @@ const OTHER_ERRORS = "other errors";
 /** @param {Map<string, Group>} groups @param {Group} part */
 function add(groups, part) {
   const key = JSON.stringify([part.user, part.table, part.error]);
-  const {rows, letters} = groups.get(key) ?? {rows: 0, letters: 0};
-  groups.set(key, {...part, rows: rows + part.rows, letters: letters + part.letters});
+  const {rows, letters, otherError} = groups.get(key) ?? {rows: 0, letters: 0, otherError: ""};
+  groups.set(key, {
+    ...part,
+    otherError: otherError || part.otherError,
+    rows: rows + part.rows,
+    letters: letters + part.letters,
+  });
 }
 
 /** @param {[string, any]} queue @returns {Group[]} */
 const groupsOfNode = ([, {dead_letter_summary: summary = []}]) =>
-  summary.map((/** @type {any} */ {user = "", table, error, rows, dead_letters: letters}) => ({
+  summary.map((/** @type {any} */ {user = "", table, error, other_error = "", rows, dead_letters: letters}) => ({
     user,
     table,
     error,
+    otherError: other_error,
     rows,
     letters,
   }));
@@ -43,7 +50,7 @@ export function letterGroups(queues) {
   const parts = [...groups.values()];
   for (const part of parts) {
     if (part.user && parts.some((other) => other !== part && other.user === part.user))
-      add(groups, {...part, table: "", error: ""});
+      add(groups, {...part, table: "", error: "", otherError: ""});
   }
   return [...groups.values()].sort((a, b) => b.letters - a.letters);
 }

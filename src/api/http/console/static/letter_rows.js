@@ -10,6 +10,7 @@ import {button, count, element, openValue, table} from "./page.js";
  * @property {string} node
  * @property {string} time
  * @property {string} error
+ * @property {string} [other_error]
  * @property {string} [user]
  * @property {boolean} [transaction]
  * @property {boolean} [may_have_been_stored]

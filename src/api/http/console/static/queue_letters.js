@@ -114,6 +114,7 @@ async function selectRemovable(group) {
   const exact = await select(group);
   if (exact.removable) return exact;
   const wider = await select({...group, table: ""});
+  if (!wider.removable) throw new Error("These letters have other errors, too. Correct those, and resend first.");
   if (wider.selected === exact.selected) return wider;
   throw new Error("These letters also write to other tables. Discard the other groups with this error first.");
 }
@@ -124,7 +125,7 @@ async function discardGroup(group) {
   const question = `${count(removable, "dead letter")}${describe(group)} will be lost for good.`;
   if (!(await confirmed(question, "Discard them"))) return "";
   const {removed} = await askAll("DELETE", paths);
-  const rest = removable < selected ? " Letters that also write to another table stay." : "";
+  const rest = removable < selected ? " Letters that also have another table or error stay." : "";
   return `${count(removed, "dead letter")} discarded.${rest}`;
 }
 
@@ -147,11 +148,14 @@ const action = (name, work) =>
 /** @param {HTMLElement[]} buttons */
 const actions = (...buttons) => element("span", {class: "actions"}, ...buttons);
 
+/** @param {string} error @param {string} [other] */
+const errorsOf = (error, other) => (other ? `${error}; also: ${other}` : error);
+
 /** @param {Group} group */
 const groupRow = (group) => [
   group.user || (hasUsers() ? element("i", {}, "others") : ""),
   group.table,
-  group.error || element("i", {}, "all errors"),
+  errorsOf(group.error, group.otherError) || element("i", {}, "all errors"),
   group.rows,
   group.letters,
   isSelectable(group)
@@ -168,7 +172,7 @@ function showSummary(queues) {
   const full = queues.filter(([, queue]) => queue.dead_letters_full).map(([node]) => node);
   const place = /** @type {HTMLElement} */ (byId("letter-summary"));
   // While a sender keeps failing, only the counts change, and a button must stay under the pointer.
-  const shape = JSON.stringify([full, groups.map(selectionOf).sort()]);
+  const shape = JSON.stringify([full, groups.map((each) => selectionOf(each) + each.otherError).sort()]);
   if (shape === shownSummary) {
     for (const row of place.querySelectorAll("tbody tr")) {
       const group = groups.find((each) => selectionOf(each) === row.getAttribute("data-group"));
@@ -197,7 +201,7 @@ function letterRow(letter) {
   return [
     element("span", {}, letter.time.replace(/\.\d+/, ""), element("small", {}, letter.number)),
     letter.user ?? "",
-    letter.error + (notes && ` (${notes})`),
+    errorsOf(letter.error, letter.other_error) + (notes && ` (${notes})`),
     statementsView(letter),
     actions(
       action("Resend", () => resendLetter(letter)),
