@@ -15,6 +15,8 @@
 
 namespace rqlite::http {
 
+struct Route;
+
 // The client API: finds the route of a request, checks its permissions and has its function answer
 // it.
 //
@@ -55,7 +57,6 @@ class Api final : public net::Handler, private LocalNode::Users {
   void admit(net::Request head, std::function<void(Admission)> then) override;
 
  private:
-  struct Route;
   struct Caller;
 
   std::string user_of(const net::Request& request) override;

@@ -111,10 +111,10 @@ class ProgramRoute(NamedTuple):
 
 
 def routes_of_the_program():
-    """As src/api/http/api.cc has them."""
-    source = (ROOT / "src/api/http/api.cc").read_text()
-    count = int(re.search(r"std::array<Route, (\d+)> kRoutes", source)[1])
-    table = source.split("kRoutes{{", 1)[1].split("}};", 1)[0].replace("kMcpPath", '"/mcp"')
+    """As src/api/http/routes.cc has them."""
+    source = (ROOT / "src/api/http/routes.cc").read_text()
+    table = source.split("std::to_array<Route>({", 1)[1].split("\n  });", 1)[0].replace("kMcpPath", '"/mcp"')
+    count = len(re.findall(r"\b(?:local|routed|delegated)\(", table))
     found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*'
                        r'(?:or_limited\()?\{([^}]*)\}\)?,', table)
     assert len(found) == count, "the table has another form than this pattern"

@@ -13,8 +13,8 @@
 
 namespace rqlite::http {
 
-// Decides whether a request runs here or at the leader. Each row of the route table in api.cc has
-// one of local(), routed() and delegated().
+// Decides whether a request runs here or at the leader. Each row of the route table in routes.cc
+// has one of local(), routed() and delegated().
 //
 // A request is never forwarded twice: if it reaches a node that no longer leads, the node that
 // forwarded it gets the failure.
