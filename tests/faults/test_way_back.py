@@ -119,12 +119,13 @@ def test_earlier_release_has_every_write_of_a_held_upgrade(home, size, is_diskle
         operator.start(RQLITED, "-cluster-level-max", str(level))
         operator.check()
         if not is_diskless:
-            first.client.queue(["INSERT INTO later VALUES(1)"])
+            failed = first.client.queue(["INSERT INTO later VALUES(1)"]).number
         operator.write_and_kill()
         operator.start(EARLIER)
         operator.check()
         if not is_diskless:
             assert first.client.queue_report()["dead_letters"] == 1
+            assert first.client.state(failed) == "failed" and first.client.queue([], "wait").number > failed
             assert "round 1" in first.client.send("GET", "/db/history?limit=1000&contains=round+1").text
             assert "discard" not in first.log()
         operator.write_and_kill()

@@ -8,7 +8,7 @@ import pytest
 from bulk import pipeline
 from node import eventually
 from pause import paused
-from queues import INSERT, in_background, lines, run_threads
+from queues import INSERT, STEP, in_background, lines, run_threads
 from tables import BAYS
 
 REPLAYED = "Idempotency-Replayed"
@@ -59,7 +59,7 @@ def test_repeated_queued_request_is_accepted_without_effect(client):
 
 def test_replay_has_own_sequence_number(client):
     once, twice = (client.keyed("key", [[INSERT, "a"]], "queue", "wait") for _ in range(2))
-    assert twice.number == once.number + 1
+    assert twice.number == once.number + STEP
     assert twice.headers["X-Rqlite-Sequence-Number"] == str(twice.number)
     assert twice.results == []
 

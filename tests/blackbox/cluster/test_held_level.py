@@ -7,6 +7,7 @@ import pytest
 
 from members import INSERT, TABLE, bootstrap
 from node import eventually, run
+from queues import STEP, dead_letters
 from storages import Backups, directory
 
 HELD = ("-cluster-level-max", "8")
@@ -34,6 +35,24 @@ def test_level_rises_only_without_the_flag_and_never_falls(start_node):
         node.flags = ()
         node.start()
         assert node.client.value("SELECT count(*) FROM t") == 2
+
+
+def test_sequence_numbers_are_spaced_once_the_level_has_risen_and_earlier_ones_stay_valid(start_node):
+    node = start_node(*HELD)
+    held = [node.client.queue(["INSERT INTO ghosts VALUES(1)"]).number for _ in range(2)]
+    assert held[1] == held[0] + 1
+    node.flags = ()
+    node.restart()
+    eventually(lambda: level(node) == 9)
+    spaced = node.client.queue([], "wait").number
+    node.kill()
+    node.start()
+    assert node.client.queue([], "wait").number > spaced
+    assert [node.client.state(each) for each in held] == ["failed"] * 2
+    first, second = (each["sequence_number"] for each in dead_letters(node.client))
+    assert held[1] < first == second - STEP < spaced
+    for number in (held[0], second):
+        assert node.client.send("DELETE", f"/db/queue/failed?sequence_number={number}").json == {"removed": 1}
 
 
 @pytest.mark.parametrize("holder", [0, 2])

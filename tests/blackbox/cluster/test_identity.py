@@ -8,6 +8,7 @@ import pytest
 
 from members import INSERT, TABLE, Nodes, ids
 from node import eventually, free_ports
+from queues import STEP
 from recovery import forget_to_join
 from waiting import never
 
@@ -149,7 +150,7 @@ def test_queued_writes_continue_while_node_id_changes(trio):
         numbers = [third.client.queue([[INSERT, n]]).number for n in range(3)]
         eventually(lambda: "new" in shown(leader))
     numbers.append(third.client.queue([[INSERT, "after"]], "wait", timeout="10s").number)
-    assert numbers == list(range(before + 1, before + 5))
+    assert numbers == list(range(before + STEP, before + 5 * STEP, STEP))
     values = [row[0] for row in leader.client.rows("SELECT v FROM t ORDER BY id")]
     assert values == ["before", 0, 1, 2, "after"]
     # The leader applies a write first.

@@ -13,6 +13,7 @@ from guards import JSON
 from members import INSERT, TABLE
 from node import eventually
 from protocols.exposition import parse
+from queues import STEP
 from waiting import overtaking
 
 
@@ -98,7 +99,7 @@ def test_queue_state_on_other_node_says_how_to_ask(trio):
     number = follower.client.queue([[INSERT, 1]], "wait").number
     assert json.loads(follower.client.ask(number, "wait").text)["state"] == "applied"
     assert leader.client.state(number) == "applied"
-    reply = json.loads(leader.client.ask(number + 1).text)
+    reply = json.loads(leader.client.ask(number + STEP).text)
     assert reply["state"] == "unknown"
     assert "add node=<id of that node>" in reply["hint"]
     named = leader.client.ask(number, node=follower.client.status("store.node_id"))

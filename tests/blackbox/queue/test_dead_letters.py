@@ -9,7 +9,7 @@ import pytest
 from disk import MEBI, Ballast
 from node import eventually
 from pause import paused
-from queues import HOLD, INSERT, dead_letters, has_timed_out, in_background, lines
+from queues import HOLD, INSERT, STEP, dead_letters, has_timed_out, in_background, lines
 
 PATH = "/db/queue/failed"
 ALL = f"{PATH}?to={2 ** 64 - 1}"
@@ -73,7 +73,7 @@ def test_discard_by_error_keeps_rows_that_failed_for_another_reason(start_queue)
     assert client.send("DELETE", discard).json == {"removed": 1}
     client.must("ALTER TABLE log ADD COLUMN unit")
     client.send("POST", ALL)
-    assert client.values("SELECT id, unit FROM log") == [[1, None], [2, "m"]]
+    assert client.rows("SELECT id, unit FROM log") == [[1, None], [2, "m"]]
     assert client.send("DELETE", discard).json == {"removed": 1}
 
 
@@ -178,7 +178,7 @@ def test_any_node_serves_the_queues_of_all(trio):
     assert {name: each["dead_letter_summary"][0]["rows"] for name, each in others.items()} == {"1": 1, "3": 2}
     assert [each["node"] for each in dead_letters(first, node="3")] == ["3", "3"]
 
-    for query, status in [(f"to={replies[3].number + 100}", 409), ("to=1&node=4", 400), ("all", 400)]:
+    for query, status in [(f"to={replies[3].number + 100 * STEP}", 409), ("to=1&node=4", 400), ("all", 400)]:
         assert first.send("DELETE", f"{PATH}?{query}").status == status
     removal = first.send("DELETE", f"{PATH}?to={replies[2].number}")
     assert (removal.json, removal.headers["X-Rqlite-Node"]) == ({"removed": 1}, "3")

@@ -13,7 +13,7 @@ import pytest
 from members import INSERT as TRIO_INSERT
 from node import HOST, eventually
 from pause import paused
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, in_background, lines
 
 BOTH_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT],
                                        ids=["SIGTERM", "SIGINT"])
@@ -207,11 +207,11 @@ def test_stop_with_unstored_writes_reports_their_numbers(stuck, number):
     assert time.monotonic() - began >= 11
     count, first, last = left_behind(node)
     assert last == stuck.numbers[-1]
-    assert last - first + 1 == count
+    assert last - first + STEP == count * STEP
     stuck.make_room()
     node.start()
     assert left_in_doubt(node) is None
-    assert stuck.numbers[0] + count_stored(stuck) == first
+    assert stuck.numbers[0] + count_stored(stuck) * STEP == first
     assert node.client.queue([[INSERT, "after"]], "wait").results == []
 
 
@@ -228,11 +228,11 @@ def test_client_waiting_at_drain_timeout_gets_number_without_success(stuck):
         lambda: stuck.node.new_client().queue([[INSERT, "waits"]], "wait"))
     asking, answers = in_background(
         lambda: stuck.node.new_client().ask(stuck.numbers[-1], "wait"))
-    eventually(lambda: stuck.client.queue_report()["accepted"] == stuck.numbers[-1] + 1)
+    eventually(lambda: stuck.client.queue_report()["accepted"] == stuck.numbers[-1] + STEP)
     assert stuck.node.stop() == 1
     waiting.join()
     asking.join()
-    assert replies[0].headers["X-Rqlite-Sequence-Number"] == str(stuck.numbers[-1] + 1)
+    assert replies[0].headers["X-Rqlite-Sequence-Number"] == str(stuck.numbers[-1] + STEP)
     assert replies[0].status != 200 or "error" in replies[0].json
     assert answers[0].json == {"sequence_number": stuck.numbers[-1], "state": "queued"}
 
@@ -380,7 +380,7 @@ def cut_short(start_pausable):
     with paused(node):
         node.numbers = [node.client.queue([[INSERT, n]]).number for n in range(19)]
         last, _ = in_background(lambda: node.new_client().queue([[INSERT, 19]], "wait"))
-        node.numbers.append(node.numbers[-1] + 1)
+        node.numbers.append(node.numbers[-1] + STEP)
         eventually(lambda: node.client.queue_report()["accepted"] == node.numbers[-1])
         eventually(lambda: node.client.queue_report()["in_flight"] == BATCHES)
         node.signal(signal.SIGTERM)
@@ -394,18 +394,18 @@ def test_interrupted_drain_loses_only_reported_writes(cut_short):
     in_doubt = left_in_doubt(cut_short)
     assert cut_short.code == 1
     numbers = cut_short.numbers
-    end = numbers[-1] + 1
+    end = numbers[-1] + STEP
     not_stored = named[1]
-    assert named == [end - not_stored, not_stored, end - 1]
+    assert named == [(end - not_stored) // STEP, not_stored, end - STEP]
     open_from = in_doubt[1] if in_doubt else not_stored
     if in_doubt:
-        assert in_doubt == [not_stored - open_from, open_from, not_stored - 1]
+        assert in_doubt == [(not_stored - open_from) // STEP, open_from, not_stored - STEP]
     cut_short.start()
     states = [cut_short.client.state(number) for number in numbers]
     stored = states.count("applied")
     assert states == ["applied"] * stored + ["unknown"] * (20 - stored)
     assert lines(cut_short.client)[1:] == list(range(stored))
-    assert open_from <= numbers[0] + stored <= not_stored
+    assert open_from <= numbers[0] + stored * STEP <= not_stored
 
 
 def test_writes_in_flight_are_not_reported_as_unstored(cut_short):

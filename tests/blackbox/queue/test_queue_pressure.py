@@ -16,7 +16,7 @@ from load import OpenLoad
 from node import eventually
 from pause import STATEMENT, paused
 from protocols.exposition import parse
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, LOG, MEMORY_ONLY, in_background, lines, run_threads
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, LOG, MEMORY_ONLY, STEP, in_background, lines, run_threads
 from waiting import overtaking_queued_write
 
 # Longer, to see that nothing grows: QUEUE_OVERLOAD_SECONDS=60 pytest test_queue_pressure.py
@@ -64,7 +64,7 @@ def test_full_queue_accepts_waiting_requests_when_space_is_free(full, timeout):
     for n, (thread, replies) in enumerate(waiting):
         thread.join()
         assert re.fullmatch(ACCEPTED, replies[0].text)
-        assert replies[0].number == last + 1 + n
+        assert replies[0].number == last + (1 + n) * STEP
     full.client.queue("[]", "wait")
     assert lines(full.client)[1:] == [*full.accepted, "in 0", "in 1", "in 2"]
 
@@ -73,7 +73,7 @@ def test_refused_request_gets_no_sequence_number(full):
     last = full.client.queue_report()["accepted"]
     assert full.client.queue([[INSERT, "late"]], timeout="10ms").status == 503
     full.pause.close()
-    assert full.client.queue("[]", "wait").number == last + 1
+    assert full.client.queue("[]", "wait").number == last + STEP
 
 
 @pytest.mark.parametrize("through", ["leader", "follower"])
@@ -114,14 +114,14 @@ def test_a_request_larger_than_the_queue_is_refused_at_once(start_queue):
         reply = client.queue([[INSERT, "y" * 1000]], *flags)
         assert (reply.status, reply.text) == (413, "the request is larger than the write queue\n")
         assert "X-Rqlite-Sequence-Number" not in reply.headers
-    assert client.queue([[INSERT, "z" * 500]], "wait").number == before + 1
+    assert client.queue([[INSERT, "z" * 500]], "wait").number == before + STEP
     assert lines(client) == ["x" * 500, "z" * 500]
 
 
 def test_full_queue_sends_batch_at_once(start_queue):
     client = start_queue("-write-queue-capacity", "4", *HOLD).client
     numbers = [client.queue([[INSERT, n]], timeout="5s").number for n in range(9)]
-    assert numbers == list(range(numbers[0], numbers[0] + 9))
+    assert numbers == list(range(numbers[0], numbers[0] + 9 * STEP, STEP))
     client.queue("[]", "wait")
     assert lines(client) == list(range(9))
 
@@ -189,7 +189,7 @@ def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
         # It does not wait for them any more, although nothing has left the queue.
         assert behind.recv(1000).startswith(b"HTTP/1.1 200 OK\r\n")
     assert stuck.waiting_for_room() == 0
-    assert stuck.client.queue_report()["accepted"] == before + 1
+    assert stuck.client.queue_report()["accepted"] == before + STEP
     stuck.release()
     assert lines(stuck.client) == [*stuck.lines, fitting]
 
@@ -197,8 +197,8 @@ def test_disconnect_while_waiting_for_full_queue_writes_nothing(stuck, flags):
 def test_disconnect_after_acceptance_keeps_write(stuck):
     before = stuck.client.queue_report()["accepted"]
     with stuck.send_only("small", "wait"):
-        eventually(lambda: stuck.client.queue_report()["accepted"] == before + 1)
-    assert stuck.client.queue_report()["accepted"] == before + 1
+        eventually(lambda: stuck.client.queue_report()["accepted"] == before + STEP)
+    assert stuck.client.queue_report()["accepted"] == before + STEP
     stuck.release()
     assert lines(stuck.client) == [*stuck.lines, "small"]
 

@@ -9,7 +9,7 @@ import pytest
 from bulk import pipeline
 from node import eventually
 from pause import paused
-from queues import BATCHES, HOLD, INSERT, MEMORY_ONLY, in_background, lines, run_threads
+from queues import BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, in_background, lines, run_threads
 from tables import BAYS
 from waiting import overtaking_queued_write
 
@@ -66,7 +66,7 @@ def test_queue_shows_batches_in_flight(start_pausable):
         assert (report["accepted"], report["applied"]) == (numbers[-1], 0)
         assert report["persisted"] == 0
     node.client.queue("[]", "wait")
-    assert node.client.queue_report()["applied"] == numbers[-1] + 1
+    assert node.client.queue_report()["applied"] == numbers[-1] + STEP
 
 
 def test_the_queue_counts_requests_that_failed(client):
@@ -188,7 +188,7 @@ def test_request_state_can_be_indented(client):
 def test_unaccepted_number_has_state_unknown(start_queue):
     client = start_queue().client
     number = client.queue([[INSERT, "a"]], "wait").number
-    for never in (0, 1, number - 1, number + 1, number + 10**6, 2**63, 2**64 - 1):
+    for never in (0, 1, number - STEP, number + 1, number + STEP, number + 10**6, 2**63, 2**64 - 1):
         assert client.ask(never).text == f'{{"sequence_number":{never},"state":"unknown"}}'
 
 
@@ -243,7 +243,7 @@ def test_invalid_timeout_is_refused(client, timeout):
 
 def test_wait_for_unaccepted_number_returns_at_once(client):
     number = client.queue([[INSERT, "a"]], "wait").number
-    for never in (1, number + 1):
+    for never in (1, number + STEP):
         assert client.ask(never, "wait", timeout="1h").json["state"] == "unknown"
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from node import eventually, run
 from pause import paused
-from queues import HOLD, INSERT, LOG, dead_letters, in_background, lines
+from queues import HOLD, INSERT, LOG, STEP, dead_letters, in_background, lines
 from recovery import peers, put, stop_all
 
 QUICK_STOP = ("-write-queue-drain-timeout", "50ms")
@@ -84,7 +84,7 @@ def test_stop_on_a_full_disk_keeps_the_queue(start_stuck):
     assert node.stop() == 0
     waiting.join()
     assert replies[0].status == 200 and "the write is in its spool" in replies[0].json["error"]
-    node.await_log(f"to {stuck.numbers[-1] + 1}: the next start delivers them")
+    node.await_log(f"to {stuck.numbers[-1] + STEP}: the next start delivers them")
     stuck.make_room()
     node.start()
     flush(node)

@@ -18,6 +18,8 @@ HOLD = ("-write-queue-timeout", "1h", "-write-queue-batch-size", "100000")
 MEMORY_ONLY = ("-write-queue-spool-bytes", "0")
 # Batches that may be on their way at a time.
 BATCHES = 4
+# From one sequence number to the next.
+STEP = 1000
 
 
 def lines(client):
