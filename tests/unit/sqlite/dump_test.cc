@@ -117,13 +117,16 @@ TEST_F(DumpTest, IndexesTriggersAndViewsComeLastInTheOrderOfTheSchema) {
 TEST_F(DumpTest, TheFilterTakesTablesByTheirNamesAndNothingElse) {
   run("CREATE TABLE a(x); CREATE TABLE b(x); CREATE INDEX i ON b(x); CREATE VIEW v AS SELECT 1;"
       "INSERT INTO a VALUES(1); INSERT INTO b VALUES(2)");
-  const std::string unknown = "-- there is no table or view of this name: ";
   const std::string a = "CREATE TABLE a(x);\nINSERT INTO \"a\" VALUES(1);\n";
   EXPECT_EQ(body({"a"}), a);
-  EXPECT_EQ(body({"unknown", "a", "a"}), unknown + "unknown\n" + a);
+  EXPECT_EQ(body({"a", "a"}), a);
   EXPECT_EQ(body({"A"}), a) << "SQL does not tell them apart";
-  EXPECT_EQ(body({"i"}), unknown + "i\n");
-  EXPECT_EQ(body({""}), unknown + "\n");
+  for (const std::string name : {"unknown", "i", ""}) {
+    const std::vector<std::string> tables{"a", name};
+    const auto no_text = [](std::string_view) { return Status(Code::kFailed, "there is text"); };
+    EXPECT_EQ(write_dump(database_.reader(), tables, no_text),
+              invalid("no such table or view: " + name));
+  }
 }
 
 TEST_F(DumpTest, GeneratedColumnsAreLeftOut) {
@@ -215,8 +218,7 @@ TEST_F(DumpTest, FilteredDumpHasOnlyIndexesAndTriggersOfItsTables) {
       "CREATE INDEX ai ON a(x); CREATE INDEX bi ON b(y);"
       "CREATE TRIGGER at AFTER INSERT ON a BEGIN SELECT 1; END;"
       "CREATE TRIGGER vt INSTEAD OF INSERT ON v BEGIN SELECT 1; END");
-  EXPECT_EQ(body({"a", "new\nline"}),
-            "-- there is no table or view of this name: new line\n"
+  EXPECT_EQ(body({"a"}),
             "CREATE TABLE a(x);\nCREATE INDEX ai ON a(x);\n"
             "CREATE TRIGGER at AFTER INSERT ON a BEGIN SELECT 1; END;\n");
   EXPECT_EQ(body({"v"}),

@@ -67,9 +67,9 @@ class Dump {
       : connection_(connection), only_(only), out_(connection, sink) {}
 
   Status run() {
+    RETURN_IF_ERROR(check_names());
     out_.text(kDumpStart);
     Error error = find_tables();
-    if (error.ok()) error = tell_of_unknown_names();
     for (const Table& table : tables_) {
       if (error.ok() && out_.status().ok()) error = write_table(table);
     }
@@ -141,18 +141,18 @@ class Dump {
   }
 
   // A misspelled name would otherwise go unnoticed until the dump is needed.
-  Error tell_of_unknown_names() {
+  Status check_names() {
     if (only_.empty()) return {};
     std::set<std::string, std::less<>> known;
     const Error error =
         read("SELECT name FROM main.sqlite_master WHERE type IN ('table', 'view')",
              [&known](const Statement& row) { known.insert(to_lower(row.column(0).bytes)); });
+    RETURN_IF_ERROR(status_of(error, "dump"));
     for (const std::string& name : only_) {
-      if (error.ok() && !known.contains(to_lower(name))) {
-        out_.text("-- there is no table or view of this name: " + one_line(name) + "\n");
-      }
+      if (!known.contains(to_lower(name)))
+        return invalid("no such table or view: " + one_line(name));
     }
-    return error;
+    return {};
   }
 
   Error write_table(const Table& table) {

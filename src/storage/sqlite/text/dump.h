@@ -13,7 +13,7 @@ inline constexpr std::string_view kDumpStart = "PRAGMA foreign_keys=OFF;\nBEGIN 
 
 // Writes the main database as SQL text that creates an equal database when run in an empty one.
 // `tables` limits it to the tables and views with these names, in any case, with their indexes and
-// triggers; a comment lists unknown names. Tables without INTEGER PRIMARY KEY get new rowids.
+// triggers; kInvalid for an unknown name. Tables without INTEGER PRIMARY KEY get new rowids.
 //
 //   PRAGMA foreign_keys=OFF;
 //   BEGIN TRANSACTION;
