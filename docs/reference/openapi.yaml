@@ -49,6 +49,7 @@ paths:
       x-permissions: [execute]
       parameters:
         - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/atomic_as_transaction"
         - $ref: "#/components/parameters/queue"
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/results"
@@ -73,6 +74,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "408": {$ref: "#/components/responses/QueueTimeout"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -99,6 +101,7 @@ paths:
           description: Store the keys that the table lacks in this column, as one JSON object.
           schema: {type: string, minLength: 1, maxLength: 1024}
         - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/atomic_as_transaction"
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/results"
         - $ref: "#/components/parameters/noleader"
@@ -127,11 +130,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "408": {$ref: "#/components/responses/QueueTimeout"}
-        "411":
-          description: The request has neither `Content-Length` nor chunks. Nothing is queued.
-          content:
-            text/plain:
-              schema: {type: string}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -150,6 +149,9 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/errors"
         - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/associative"
+        - $ref: "#/components/parameters/blob_array"
+        - $ref: "#/components/parameters/verbatim"
       responses:
         "200":
           description: With `sequence_number`, the state of that request. Otherwise that of the queue.
@@ -278,6 +280,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/q"
         - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/atomic_as_transaction"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/freshness_strict"
@@ -319,6 +322,7 @@ paths:
       x-permissions: [query]
       parameters:
         - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/atomic_as_transaction"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/freshness_strict"
@@ -348,6 +352,7 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "410": {$ref: "#/components/responses/JobCancelled"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
@@ -374,6 +379,7 @@ paths:
         - $ref: "#/components/parameters/errors"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       responses:
         "200": {$ref: "#/components/responses/Events"}
         "400": {$ref: "#/components/responses/BadRequest"}
@@ -393,12 +399,14 @@ paths:
         - $ref: "#/components/parameters/errors"
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
       responses:
         "200": {$ref: "#/components/responses/Events"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
   /db/request:
     post:
       operationId: request
@@ -407,6 +415,7 @@ paths:
       x-permissions: [query, execute]
       parameters:
         - $ref: "#/components/parameters/transaction"
+        - $ref: "#/components/parameters/atomic_as_transaction"
         - $ref: "#/components/parameters/level"
         - $ref: "#/components/parameters/freshness"
         - $ref: "#/components/parameters/freshness_strict"
@@ -432,6 +441,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -473,6 +483,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -491,6 +502,9 @@ paths:
           required: true
           description: The `Idempotency-Key` of the request.
           schema: {type: string}
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
       responses:
         "200":
           description: The request was cancelled. Nothing of a write is stored.
@@ -546,6 +560,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NotRepresentable"}
@@ -585,6 +600,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -611,6 +627,7 @@ paths:
         - $ref: "#/components/parameters/qualify_columns"
         - $ref: "#/components/parameters/raft_index"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody: {$ref: "#/components/requestBodies/OptionalStatements"}
       responses:
         "200": {$ref: "#/components/responses/TransactionResults"}
@@ -619,6 +636,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/TransactionNotFound"}
         "409": {$ref: "#/components/responses/TransactionConflict"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/TransactionFailed"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -651,6 +669,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/TransactionNotFound"}
         "409": {$ref: "#/components/responses/TransactionConflict"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/TransactionFailed"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -665,6 +684,7 @@ paths:
         - $ref: "#/components/parameters/timings"
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/errors"
       responses:
         "200": {$ref: "#/components/responses/TransactionEnded"}
         "400": {$ref: "#/components/responses/TransactionBadRequest"}
@@ -703,6 +723,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/TransactionNotFound"}
         "409": {$ref: "#/components/responses/TransactionConflict"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/TransactionFailed"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
@@ -720,6 +741,7 @@ paths:
         - $ref: "#/components/parameters/timings"
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/raft_index"
+        - $ref: "#/components/parameters/errors"
       responses:
         "200": {$ref: "#/components/responses/TransactionEnded"}
         "400": {$ref: "#/components/responses/TransactionBadRequest"}
@@ -742,6 +764,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -760,6 +783,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -773,6 +797,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -791,6 +816,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -804,6 +830,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -814,6 +841,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -827,6 +855,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -837,6 +866,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -850,6 +880,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -867,6 +898,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -934,6 +966,7 @@ paths:
           description: Not supported.
           schema: {type: boolean, enum: [false]}
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       responses:
         "200":
           description: As from `/db/backup?fmt=sql`.
@@ -1036,6 +1069,7 @@ paths:
         - $ref: "#/components/parameters/redirect"
         - $ref: "#/components/parameters/pretty"
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/retries"
       responses:
         "200":
           description: One page.
@@ -1083,6 +1117,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/retries"
       responses:
         "200":
           description: The leader has erased its history. The others do when they apply the entry.
@@ -1114,6 +1149,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
         - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/retries"
       responses:
         "200":
           description: The jobs, oldest first.
@@ -1154,6 +1190,7 @@ paths:
         - $ref: "#/components/parameters/noleader"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/retries"
       responses:
         "200":
           description: The job will end.
@@ -1193,6 +1230,7 @@ paths:
           in: query
           description: "`sql` returns the undo as a script."
           schema: {type: string, enum: [json, sql], default: json}
+        - $ref: "#/components/parameters/retries"
       responses:
         "200":
           description: The preview or the script.
@@ -1227,6 +1265,8 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/redirect"
         - $ref: "#/components/parameters/pretty"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/noleader"
       responses:
         "200":
           description: The undo is applied. The fields of the preview follow.
@@ -1329,6 +1369,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
@@ -1350,6 +1391,7 @@ paths:
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /snapshot:
@@ -1663,6 +1705,9 @@ paths:
       x-permissions: [leader-ops]
       parameters:
         - $ref: "#/components/parameters/stop"
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
       responses:
         "200":
           description: The read was stopped, or the write cancelled.
@@ -1782,6 +1827,7 @@ paths:
       security: [{}, {basic: []}, {token: []}]
       parameters:
         - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/timeout"
       requestBody:
         required: true
         content:
@@ -1809,6 +1855,7 @@ paths:
         "400": {$ref: "#/components/responses/HranaBadRequest"}
         "401": {$ref: "#/components/responses/HranaUnauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
+        "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/HranaUnavailable"}
@@ -2019,7 +2066,7 @@ components:
       name: all
       in: query
       description: Include the queues of all members.
-      schema: {type: string}
+      schema: {$ref: "#/components/schemas/Switch"}
     noleader:
       name: noleader
       in: query
@@ -2172,6 +2219,11 @@ components:
       name: transaction
       in: query
       description: Run all statements or none.
+      schema: {$ref: "#/components/schemas/SwitchOnlyOn"}
+    atomic_as_transaction:
+      name: atomic
+      in: query
+      description: Another name for `transaction`.
       schema: {$ref: "#/components/schemas/Switch"}
     vacuum:
       name: vacuum
@@ -2192,7 +2244,7 @@ components:
       name: wait
       in: query
       description: Respond when the work is done.
-      schema: {$ref: "#/components/schemas/Switch"}
+      schema: {$ref: "#/components/schemas/SwitchOnlyOn"}
     name:
       name: name
       in: path
@@ -2343,6 +2395,11 @@ components:
         X-Rqlite-Node: {$ref: "#/components/headers/QueueNode"}
         X-Rqlite-Sequence-Number: {$ref: "#/components/headers/SequenceNumber"}
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
+      content:
+        text/plain:
+          schema: {type: string}
+    LengthRequired:
+      description: The request has neither `Content-Length` nor chunks. Nothing has changed.
       content:
         text/plain:
           schema: {type: string}
@@ -2604,7 +2661,10 @@ components:
               now: {type: object}
         warnings: {type: array, items: {type: string}}
     Switch:
-      description: Omit a switch to turn it off. `false` turns it on, too.
+      description: A switch without a value is on.
+      type: boolean
+    SwitchOnlyOn:
+      description: Omit this switch to turn it off.
       type: boolean
       enum: [true]
     Duration:

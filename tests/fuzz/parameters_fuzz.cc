@@ -7,7 +7,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view query(reinterpret_cast<const char*>(data), size);
-  const auto parameters = rqlite::net::Parameters::parse(query);
+  auto parameters = rqlite::net::Parameters::parse(query);
   if (!parameters.ok()) {
     CHECK(parameters.error().code() == rqlite::Code::kInvalid &&
           !parameters.error().text().empty());
@@ -16,6 +16,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const char* name : {"timeout", "freshness", "db_timeout", "linearizable_timeout"}) {
     (void)parameters->duration(name, {});
   }
-  CHECK(!parameters->has("q") || !parameters->text("q", "").empty());
+  CHECK(rqlite::net::Parameters::parse(parameters->to_query())->pairs() == parameters->pairs());
   return 0;
 }

@@ -7,7 +7,6 @@
 #include "api/http/activity.h"
 #include "api/http/checked_headers.h"
 #include "api/http/content_encoding.h"
-#include "api/http/history/past_reads.h"
 #include "api/http/libsql/libsql.h"
 #include "api/http/made_headers.h"
 #include "api/http/mcp/mcp.h"
@@ -73,16 +72,17 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   Result<net::Parameters> parameters = net::Parameters::parse(request.raw_query);
   if (!parameters.ok()) return net::Response::text(400, parameters.error().text());
   request.parameters = std::move(*parameters);
+  // In the query too, because an earlier release takes any switch for on if it gets the request.
+  if (drop_switches_that_are_off(request.parameters)) {
+    request.raw_query = request.parameters.to_query();
+  }
   const std::optional<hrana::Endpoint> endpoint = hrana::endpoint_at(request.path);
   const std::string_view path = endpoint ? endpoint->route : std::string_view(request.path);
   for (const Route& each : routes()) {
     if (each.is_prefix ? !path.starts_with(each.path) : path != each.path) continue;
     if (each.traits.takes != nullptr && !each.traits.takes(request)) continue;
-    // Its client would take the present for the past. Otherwise, unknown parameters are ignored.
-    if (each.traits.reads && each.traits.takes != asks_for_the_past &&
-        names_a_past_state(request)) {
-      return net::Response::text(
-          400, "only /db/query and /db/backup have the parameters 'at' and 'before'");
+    if (const Status status = each.read_target(request); !status.ok()) {
+      return net::Response::text(400, status.text());
     }
     route = &each;
     return std::nullopt;
@@ -224,6 +224,14 @@ namespace {
 // forwarding node decides whether to retry.
 net::Response not_open_to_nodes() { return peer::failure({Code::kUnavailable, "store not open"}); }
 
+// In HTTP, a request without a length has no body. But a sender that has only forgotten the length
+// must not get the success of an empty request, which may commit half of its transaction.
+bool may_have_unread_body(const net::Request& request) {
+  return request.body.empty() && request.method == "POST" && !request.is_forwarded &&
+         request.headers->values("Content-Length").empty() &&
+         request.headers->values("Transfer-Encoding").empty();
+}
+
 // The answer for a request whose password is not checked now; nullopt if it waits for that.
 std::optional<net::Response> too_many(auth::HashQueue::Placement outcome) {
   if (waits(outcome)) return std::nullopt;
@@ -263,8 +271,19 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
   if (std::optional<net::Response> answer = judge(route, decision, {request, decision})) {
     return reply->send(std::move(*answer));
   }
+  if (route.traits.body != Body::kOther && may_have_unread_body(request)) {
+    return reply->send(net::Response::text(
+        411,
+        "the request has no Content-Length, so its body was not read and nothing has changed. "
+        "If it has no body, send Content-Length: 0, as curl does with -d ''"));
+  }
   if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
     return reply->send(retry_later(takes.text()));
+  }
+  // A follower must refuse, too, because an earlier release as leader would ignore the parameter.
+  if (node_.is_open()) {
+    const Status level = requests::has_level_for(node_.member(), flags_of(request.parameters));
+    if (!level.ok()) return reply->send(retry_later(level.text()));
   }
   const CheckedHeaders headers(*request.headers, decision.identity);
   if (decision.identity) request.headers = &headers;
@@ -286,10 +305,6 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
   }
   if (!route.traits.reads || !request.parameters.has("after")) {
     return route.run(node_, user, std::move(request), std::move(reply));
-  }
-  // The client of a WebSocket is not authenticated yet.
-  if (route.needed.empty()) {
-    return reply->send(net::Response::text(400, "a WebSocket has no parameter 'after'"));
   }
   read_after_index(node_, std::move(request), reply,
                    [this, &route, user, reply](net::Request& same) {

@@ -69,7 +69,8 @@ class Api final : public net::Handler, private LocalNode::Users {
   void may_write(const net::Request& request, std::function<void(bool)> then) override;
   void would_allow(net::Request head, std::function<void(auth::Decision)> then) override;
 
-  // Parses the parameters and finds the route. Returns a response if the request ends here.
+  // Finds the route, and checks the parameters against it. Returns a response if the request ends
+  // here.
   std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
 
   // What a request carries of its sender, at the cluster's level.

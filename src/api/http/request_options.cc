@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/http/local_node.h"
+#include "api/http/routing/parameter.h"
 #include "api/mcp/protocol.h"
 #include "cluster/port/cluster.h"
 #include "common/base/text.h"
@@ -26,7 +27,7 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
              .pretty = parameters.has("pretty"),
              .verbatim = parameters.has("verbatim"),
              .errors = error_form_of(parameters)},
-      flags{.transaction = parameters.has("transaction"), .timings = parameters.has("timings")},
+      flags(flags_of(parameters)),
       raft_index(parameters.has("raft_index")),
       started(std::chrono::steady_clock::now()),
       counters(&to_count_in) {}

@@ -10,6 +10,7 @@
 #include "api/auth/gate.h"
 #include "api/http/counters.h"
 #include "api/http/local_node.h"
+#include "api/http/routing/route_parameters.h"
 #include "api/http/routing/router.h"
 #include "common/net/message.h"
 
@@ -31,7 +32,8 @@ struct Traits {
   bool fails_in_json = false;
 };
 
-// The first matching route wins. A prefix matches every path that begins with it.
+// The first matching route wins. A prefix matches every path that begins with it, but if the route
+// guards parameters, more may follow only after a slash at the end of the prefix.
 struct Route {
   std::string_view path;
   bool is_prefix;
@@ -40,9 +42,12 @@ struct Route {
   std::string_view preset_type;
   std::optional<Counter> counter;
   Routing routing;  // here or at the leader?
+  RouteParameters parameters = {};
   Traits traits = {};
 
   [[nodiscard]] bool allows(std::string_view method) const;
+  // Refuses a path that only begins with that of the route, then does RouteParameters::read().
+  Status read_target(net::Request& request) const;
   // Calls `routing`, and lists a request for the database in /activity while it runs.
   void run(LocalNode& node, const std::string& user, net::Request&& request,
            std::shared_ptr<net::Reply> reply) const;

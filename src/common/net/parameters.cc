@@ -1,6 +1,5 @@
 #include "common/net/parameters.h"
 
-#include <algorithm>
 #include <charconv>
 
 #include "common/base/duration.h"
@@ -9,17 +8,7 @@
 namespace rqlite::net {
 namespace {
 
-using namespace std::string_view_literals;
-
 constexpr std::size_t kUsualParameters = 4;
-
-bool is_integer(std::string_view text) {
-  if (text.starts_with('+')) {
-    text.remove_prefix(1);
-    if (text.starts_with('-')) return false;
-  }
-  return to_number<std::int64_t>(text).has_value();
-}
 
 }  // namespace
 
@@ -64,30 +53,16 @@ Result<Parameters> Parameters::parse(std::string_view query) {
     if (!value.ok()) return value.error();
     parameters.values_.emplace_back(std::move(*name), std::move(*value));
   }
-  RETURN_IF_ERROR(parameters.check());
   return parameters;
 }
 
-Status Parameters::check() const {
-  if (values_.empty()) return {};
-  if (has("freshness_strict") && !has("freshness"))
-    return invalid("freshness_strict requires freshness");
-  for (const std::string_view name :
-       {"timeout"sv, "freshness"sv, "db_timeout"sv, "linearizable_timeout"sv, "threshold"sv}) {
-    const std::string* value = find(name);
-    if (value != nullptr && !parse_duration(*value)) {
-      return invalid(std::string(name) + " is not a valid duration");
-    }
+std::string Parameters::to_query() const {
+  std::string query;
+  for (const auto& [name, value] : values_) {
+    if (!query.empty()) query += '&';
+    query += percent_encode(name) + '=' + percent_encode(value);
   }
-  for (const std::string_view name : {"retries"sv, "trailing_logs"sv}) {
-    const std::string* value = find(name);
-    if (value != nullptr && !is_integer(*value)) {
-      return invalid(std::string(name) + " is not a valid integer");
-    }
-  }
-  const std::string* q = find("q");
-  if (q != nullptr && q->empty()) return invalid("query parameter not set");
-  return {};
+  return query;
 }
 
 std::int64_t Parameters::number(std::string_view name, std::int64_t fallback) const {
@@ -103,14 +78,6 @@ std::int64_t Parameters::number(std::string_view name, std::int64_t fallback) co
 std::string_view Parameters::text(std::string_view name, std::string_view fallback) const {
   const std::string* value = find(name);
   return value == nullptr ? fallback : *value;
-}
-
-std::optional<std::string_view> Parameters::first_other_than(
-    std::initializer_list<std::string_view> known) const {
-  for (const auto& [name, value] : values_) {
-    if (std::ranges::find(known, name) == known.end()) return name;
-  }
-  return std::nullopt;
 }
 
 std::vector<std::string_view> Parameters::all(std::string_view name) const {

@@ -2,8 +2,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <initializer_list>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,25 +24,28 @@ inline int hex_digit(char c) {
 Result<std::string> percent_decode(std::string_view text, bool plus_is_blank);
 
 // The query parameters of a request. Names are case-sensitive. If a name occurs twice, the first
-// one counts. A flag is set if its name is present, whatever its value. Unknown names are ignored.
+// one counts.
 class Parameters {
  public:
-  // Parses the text after the `?`, and checks the format of every known value. The error text is
-  // for the client.
+  // Each has a name and a value, both decoded.
+  using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+  // Parses the text after the `?`. The error text is for the client.
   static Result<Parameters> parse(std::string_view query);
+  // A text that parses to the same parameters.
+  [[nodiscard]] std::string to_query() const;
+
+  // In the order of the URL.
+  [[nodiscard]] Pairs& pairs() { return values_; }
 
   [[nodiscard]] bool has(std::string_view name) const { return find(name) != nullptr; }
   // The value of `name`, or `fallback` if it is absent.
   [[nodiscard]] std::string_view text(std::string_view name, std::string_view fallback) const;
   // The values of all parameters called `name`, in order.
   [[nodiscard]] std::vector<std::string_view> all(std::string_view name) const;
-  // The first name that is not among `known`; nullopt if there is none.
-  [[nodiscard]] std::optional<std::string_view> first_other_than(
-      std::initializer_list<std::string_view> known) const;
-  // `name` must be one that parse() checks as a duration.
+  // These two also return `fallback` if the value has another form.
   [[nodiscard]] std::chrono::nanoseconds duration(std::string_view name,
                                                   std::chrono::nanoseconds fallback) const;
-  // `name` must be one that parse() checks as a number.
   [[nodiscard]] std::int64_t number(std::string_view name, std::int64_t fallback) const;
 
  private:
@@ -55,9 +56,8 @@ class Parameters {
     }
     return nullptr;
   }
-  Status check() const;
 
-  std::vector<std::pair<std::string, std::string>> values_;
+  Pairs values_;
 };
 
 }  // namespace rqlite::net

@@ -122,11 +122,11 @@ def test_transaction_stops_at_invalid_statement_and_rolls_back(client, sql, erro
     assert client.column("SELECT id FROM bays") == []
 
 
-def test_transaction_parameter_applies_with_any_value(client):
+def test_transaction_parameter_applies_with_a_value(client):
     client.must(BAYS)
     body = ["INSERT INTO bays(id) VALUES(1)", "nonsense", "INSERT INTO bays(id) VALUES(2)"]
     for send in (client.execute, client.queue):
-        assert len(send(body, "wait", transaction="false").results) == 2
+        assert len(send(body, "wait", transaction="True").results) == 2
     assert client.column("SELECT id FROM bays") == []
 
 

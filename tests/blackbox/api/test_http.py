@@ -34,7 +34,7 @@ CLOSE = "Connection: close"
     ("GET", "/db/execute", 405),
     ("GET", "/nowhere", 404),
     ("OPTIONS", "/nowhere", 200),
-    ("GET", "/status?timeout=x", 400),
+    ("GET", "/nodes?timeout=x", 400),
 ])
 def test_every_routed_response_has_the_fixed_headers(client, method, path, status):
     reply = client.send(method, path)
@@ -108,8 +108,8 @@ def test_an_unknown_path_is_404_without_a_body(client, path):
     assert "Content-Type" not in reply.headers
 
 
-@pytest.mark.parametrize("path", ["/db/queryfoo", "/db/query/x", "/db%2Fquery", "/%64b/query"])
-def test_paths_match_decoded_and_by_prefix(client, path):
+@pytest.mark.parametrize("path", ["/db/query/", "/db%2Fquery", "/%64b/query"])
+def test_paths_match_decoded_and_with_a_last_slash(client, path):
     assert client.send("GET", path + "?q=SELECT%201").status == 200
 
 

@@ -44,11 +44,26 @@ def test_operations_name_permissions_of_their_routes():
         assert described == route_of(method, path).needed, (method, path)
 
 
-def test_description_has_all_parameters():
-    # test_routes.py compares this table with the sources.
-    documented = {name for row in table_of_the_manual("Parameters")
-                  for name in re.findall(r"`(\w+)`", row[0])}
-    assert set(re.findall(r"name: (\w+)\n +in: query", DESCRIPTION)) == documented
+def parameters_of(operation):
+    shared = blocks(blocks(blocks(DESCRIPTION, 0)["components"], 2)["parameters"], 4)
+    text = operation + "".join(shared[name] for name in re.findall(r"#/components/parameters/(\w+)", operation))
+    return set(re.findall(r"name: (\w+)\n +in: query", text))
+
+
+def test_operations_have_the_parameters_of_their_routes():
+    # Several routes may serve one operation, as for queued and plain writes, and one route several.
+    routes = routes_of_the_program()
+    described = {index: set() for index in range(len(routes))}
+    for method, path, operation in operations():
+        first = route_of(method, path)
+        serving = [index for index, route in enumerate(routes)
+                   if route.path == first.path and route.serves(method, path + "?at=1")]
+        taken = {name for index in serving for name in routes[index].parameters}
+        assert parameters_of(operation) <= taken, (method, path)
+        for index in serving:
+            described[index] |= parameters_of(operation)
+    for index, route in enumerate(routes):
+        assert route.parameters <= described[index], route
 
 
 def test_components_and_references_match():

@@ -147,8 +147,8 @@ def test_pretty_keeps_empty_values_on_one_line(client):
     assert client.query([";"], "pretty").text == '{\n    "results": [\n        {}\n    ]\n}'
 
 
-def test_flag_with_value_false_is_on(client):
-    assert client.send("GET", "/db/query?q=SELECT%201&pretty=false").text.startswith("{\n")
+def test_flag_with_value_false_is_off(client):
+    assert client.send("GET", "/db/query?q=SELECT%201&pretty=false").text.startswith('{"results"')
 
 
 def test_timings_of_a_query(client):
@@ -281,8 +281,7 @@ def test_errors_do_not_stop_a_read_transaction(client):
 
 # Freshness of what is read.
 
-@pytest.mark.parametrize("level", ["none", "weak", "linearizable", "strong", "auto", "STRONG",
-                                   "nonsense"])
+@pytest.mark.parametrize("level", ["none", "weak", "linearizable", "strong", "auto", "STRONG"])
 def test_every_level_reads_acknowledged_writes(client, level):
     make_crew(client)
     for n in range(1, 6):

@@ -19,18 +19,6 @@ def node(shared):
     ("a=%ZZ", 'invalid URL escape "%ZZ"'),
     ("a=%4", 'invalid URL escape "%4"'),
     ("a%=1", 'invalid URL escape "%"'),
-    ("freshness_strict", "freshness_strict requires freshness"),
-    ("timeout=", "timeout is not a valid duration"),
-    ("timeout=1", "timeout is not a valid duration"),
-    ("freshness=1d", "freshness is not a valid duration"),
-    ("db_timeout=1%20s", "db_timeout is not a valid duration"),
-    ("linearizable_timeout=2562048h", "linearizable_timeout is not a valid duration"),
-    ("linearizable_timeout=x&timeout=x", "timeout is not a valid duration"),
-    ("retries=", "retries is not a valid integer"),
-    ("retries=1.5", "retries is not a valid integer"),
-    ("trailing_logs=9223372036854775808", "trailing_logs is not a valid integer"),
-    ("q", "query parameter not set"),
-    ("q=", "query parameter not set"),
 ])
 @pytest.mark.parametrize("method, path", [("POST", "/db/execute"), ("GET", "/nowhere"),
                                           ("HEAD", "/"), ("BREW", "/console/")])
@@ -43,17 +31,17 @@ def test_invalid_query_string_is_refused_on_any_path(client, method, path, query
 
 @pytest.mark.parametrize("query", ["timeout=0", "timeout=-0", "timeout=1h30m", "timeout=%2B1.5h",
                                    "timeout=.5s", "timeout=-1s", "timeout=1%C2%B5s", "retries=-3",
-                                   "retries=%2B3", "unknown=x", "", "&&", "timeout=1s&timeout=x",
-                                   "TIMEOUT=x", "Q", "q=", "=", "==x&=", "freshness=1s&freshness="])
+                                   "retries=%2B3", "unknown=x", "", "&&",
+                                   "TIMEOUT=x", "Q", "=", "==x&=", "trailing_logs=x"])
 def test_valid_query_strings_are_accepted(client, query):
     assert client.send("GET", f"/db/query?q=SELECT%201&{query}").status == 200
 
 
 @pytest.mark.parametrize("query, is_pretty", [
-    ("pretty", True), ("pretty=", True), ("pretty=yes", True), ("pretty=false", True),
-    ("pretty=0", True), ("%70retty", True), ("prett%79=no", True), ("a=b&pretty&c", True),
+    ("pretty", True), ("pretty=", True), ("pretty=yes", True), ("pretty=false", False),
+    ("pretty=0", False), ("%70retty", True), ("prett%79=no", False), ("a=b&pretty&c", True),
     ("Pretty", False), ("pretty%20", False), ("+pretty", False), ("prettier", False), ("", False)])
-def test_flag_is_on_if_present(client, query, is_pretty):
+def test_flag_is_on_unless_it_is_false(client, query, is_pretty):
     reply = client.query(["SELECT 1 AS one"], *([query] if query else []))
     assert reply.text.startswith("{\n" if is_pretty else '{"results"')
 
@@ -80,7 +68,7 @@ def test_post_ignores_sql_in_url(client):
                                    "+", "s", ".s", "1_0s", "1ms1", "9223372036854775808ns"])
 @pytest.mark.parametrize("name", ["timeout", "db_timeout", "freshness", "linearizable_timeout"])
 def test_invalid_duration_is_refused(client, name, value):
-    reply = client.send("GET", f"/nowhere?{name}={value}")
+    reply = client.send("GET", f"/db/query?{name}={value}")
     assert (reply.status, reply.text) == (400, f"{name} is not a valid duration\n")
 
 
@@ -89,24 +77,23 @@ def test_invalid_duration_is_refused(client, name, value):
                                    "0.000000000000000001s", "9223372036854775807ns",
                                    "-9223372036854775808ns"])
 def test_valid_duration_is_accepted(client, value):
-    assert client.send("GET", f"/nowhere?timeout={value}").status == 404
+    assert client.send("GET", f"/db/query?timeout={value}").status == 200
 
 
 @pytest.mark.parametrize("value", ["", "x", "1.0", "1_000", "0x1", "%201", "1%20", "--1", "+-1",
                                    "9223372036854775808"])
-@pytest.mark.parametrize("name", ["retries", "trailing_logs"])
-def test_invalid_integer_is_refused(client, name, value):
-    reply = client.send("GET", f"/nowhere?{name}={value}")
+@pytest.mark.parametrize("path, name", [("/db/execute", "retries"), ("/snapshot", "trailing_logs")])
+def test_invalid_integer_is_refused(client, path, name, value):
+    reply = client.send("POST", f"{path}?{name}={value}")
     assert (reply.status, reply.text) == (400, f"{name} is not a valid integer\n")
 
 
 @pytest.mark.parametrize("query, message", [
     ("timeout=x&retries=x", "timeout is not a valid duration"),
-    ("retries=x&timeout=x", "timeout is not a valid duration"),
-    ("linearizable_timeout=x&db_timeout=x&freshness=x", "freshness is not a valid duration"),
-    ("trailing_logs=x&retries=x", "retries is not a valid integer"),
-    ("q=&retries=x", "retries is not a valid integer"),
-    ("freshness_strict&timeout=x", "freshness_strict requires freshness"),
+    ("retries=x&timeout=x", "retries is not a valid integer"),
+    ("timeout=1s&timeout=x", "timeout is not a valid duration"),
+    ("q=&retries=x", "query parameter not set"),
+    ("freshness_strict", "freshness_strict requires freshness"),
     ("a=%zz&timeout=x", 'invalid URL escape "%zz"'),
     ("a=%z", 'invalid URL escape "%z"'),
     ("a=%", 'invalid URL escape "%"'),
@@ -117,10 +104,9 @@ def test_invalid_integer_is_refused(client, name, value):
     ("%4g=%zz", 'invalid URL escape "%4g"'),
     ("db_timeout=x&timeout=1s", "db_timeout is not a valid duration"),
     ("%74imeout=x", "timeout is not a valid duration"),
-    ("q&trailing_logs=x", "trailing_logs is not a valid integer"),
 ])
 def test_error_names_first_problem_of_query_string(client, query, message):
-    reply = client.send("GET", "/nowhere?" + query)
+    reply = client.send("GET", "/db/query?" + query)
     assert (reply.status, reply.text) == (400, message + "\n")
 
 
@@ -129,9 +115,9 @@ def test_error_names_first_problem_of_query_string(client, query, message):
 def test_level_is_case_insensitive(client):
     for level in ("strong", "STRONG", "Strong", "sTrOnG"):
         assert client.query(["SELECT 1"], "raft_index", level=level).json["raft_index"] > 0
-    for level in ("strong ", "strongest", "", "1"):
-        reply = client.query(["SELECT 1"], "raft_index", level=level)
-        assert reply.status == 200 and "raft_index" not in reply.json
+    for level in ("strong ", "strongest", "1"):
+        assert client.query(["SELECT 1"], level=level).status == 400
+    assert "raft_index" not in client.query(["SELECT 1"], "raft_index", level="").json
 
 
 @pytest.mark.parametrize("flag", ["byte_array", "blobarray", "BLOB_ARRAY"])

@@ -185,7 +185,7 @@ def test_only_writes_and_strong_reads_return_raft_index(client):
 
 def test_every_level_reads_acknowledged_writes(client):
     client.must(BAYS)
-    for n, level in enumerate(["none", "weak", "linearizable", "strong", "auto", "nonsense"], 1):
+    for n, level in enumerate(["none", "weak", "linearizable", "strong", "auto"], 1):
         client.must(INSERT)
         assert client.request(["SELECT count(*) AS n FROM bays"], level=level).results[0][
             "values"] == [[n]]

@@ -114,8 +114,11 @@ def test_documentation_has_all_routes_and_permissions():
 
 def test_documentation_has_all_parameters():
     described = {name for row in table_of_the_manual("Parameters") for name in re.findall(r"`(\w+)`", row[0])}
-    sources = "".join(path.read_text() for folder in ("api/http", "common/net", "cluster/forwarding")
-                      for path in (ROOT / "src" / folder).rglob("*.cc"))
-    in_code = set(re.findall(r'parameter(?:s\.(?:has|text|duration|number))?\("(\w+)"', sources))
-    in_code |= set(re.findall(r'name != "(\w+)"', (ROOT / "src/api/http/history/undo.cc").read_text()))
-    assert described == in_code
+    assert described == {name for route in routes_of_the_program() for name in route.parameters}
+
+
+def test_handlers_read_only_parameters_that_a_route_takes():
+    # The router drops any other, so that its handler would never see it.
+    sources = "".join(path.read_text() for path in (ROOT / "src/api/http").rglob("*.cc"))
+    read = set(re.findall(r'parameter(?:s\.(?:has|text|all|duration|number))?\("(\w+)"', sources))
+    assert read and read <= {name for route in routes_of_the_program() for name in route.parameters}

@@ -91,7 +91,7 @@ def test_db_timeout_lowers_the_time_limit(table):
 @pytest.mark.parametrize("query, body, error", [
     ("", None, "no statements"), ("q=SELECT+1&q=", None, "query parameter not set"),
     ("", [], "no statements"), ("", "[", "JSON"), ("", ["SELECT 1" + " " * 300_000], "256 KiB"),
-    ("q=SELECT+1&at=1", None, "'at'"), ("q=SELECT+1&freshness=1s", None, "'freshness'"),
+    ("q=SELECT+1&at=1", None, '"at"'), ("q=SELECT+1&freshness=1s", None, '"freshness"'),
     ("q=PRAGMA+journal_mode%3Doff", None, "disallowed pragma")])
 def test_bad_request_gets_a_final_status(table, query, body, error):
     reply = table.client.send("GET" if body is None else "POST", f"/db/watch?{query}", body)

@@ -114,11 +114,11 @@ def test_after_from_another_cluster_is_refused_by_every_member(trio):
 def test_after_is_rejected_where_it_cannot_apply(node):
     path = "/db/transaction/" + node.client.send("POST", "/db/transaction?after=1").json["transaction"]
     reply = node.client.send("POST", f"{path}?after=1", ["SELECT 1"])
-    assert reply.status == 400 and "only the first request" in reply.text
+    assert reply.status == 400 and "the first request" in reply.text
     node.client.send("DELETE", path)
     handshake = {"Connection": "Upgrade", "Upgrade": "websocket"}
     reply = node.new_client().send("GET", "/?after=1", None, handshake)
-    assert (reply.status, reply.text) == (400, "a WebSocket has no parameter 'after'\n")
+    assert reply.status == 400 and 'has no parameter "after"' in reply.text
 
 
 def test_stop_answers_a_read_that_waits_for_an_index(make_node):

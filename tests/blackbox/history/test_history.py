@@ -160,7 +160,7 @@ def test_past_query_has_the_response_that_the_present_had(node):
 
 def test_past_backup_has_all_formats(node, home):
     name = write(node, [INSERT, "kept"], "CREATE TABLE u(a)")
-    dumps = {tables: get(node, "/db/backup", fmt="sql", tables=tables).body for tables in ("", "u")}
+    dumps = {tables: get(node, "/db/backup", fmt="sql", tables=tables).body for tables in ("t,u", "u")}
     write(node, "DROP TABLE t", "DROP TABLE u")
     for tables, dump in dumps.items():
         assert get(node, "/db/backup", fmt="sql", tables=tables, at=name).body == dump

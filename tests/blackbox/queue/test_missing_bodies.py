@@ -28,7 +28,8 @@ def test_rows_need_a_length_even_if_their_body_has_not_arrived(emptied_queue):
 def test_requests_that_say_they_are_empty_succeed(emptied_queue):
     requests = [head("/db/rows/log?wait&timeout=5s", "Content-Length: 0"),
                 head("/db/rows/log", "Transfer-Encoding: chunked") + b"0\r\n\r\n",
-                head("/db/execute?queue&wait") + b"\r\n", head("/db/execute?queue&wait", "Connection: close")]
+                head("/db/execute?queue&wait", "Content-Length: 0") + b"\r\n",
+                head("/db/execute?queue&wait", "Content-Length: 0", "Connection: close")]
     with emptied_queue.connect() as connection:
         connection.sendall(b"".join(requests))
         assert statuses(connection.makefile("rb").read()) == [200] * 4

@@ -99,6 +99,7 @@ class ProgramRoute(NamedTuple):
     is_prefix: bool
     methods: list  # empty: all
     needed: list
+    parameters: frozenset
 
     def serves(self, method, target):
         path = target.split("?")[0]
@@ -114,14 +115,18 @@ def routes_of_the_program():
     """As src/api/http/routes.cc has them."""
     source = (ROOT / "src/api/http/routes.cc").read_text()
     table = source.split("std::to_array<Route>({", 1)[1].split("\n  });", 1)[0].replace("kMcpPath", '"/mcp"')
-    count = len(re.findall(r"\b(?:local|routed|delegated)\(", table))
-    found = re.findall(r'\{"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*'
-                       r'(?:or_limited\()?\{([^}]*)\}\)?,', table)
-    assert len(found) == count, "the table has another form than this pattern"
+    lists = dict(re.findall(r'std::string_view (k\w+) =\s*"([^"]*)";', source))
     spelled = {name.replace("-", ""): name for name in ALL}
-    return [ProgramRoute(path, prefix == "true", methods.split(),
-                         [spelled[each.strip()[1:].lower()] for each in needed.split(",") if each])
-            for path, prefix, methods, needed in found]
+    routes = []
+    for row in re.split(r"^ {6}\{", table, flags=re.M)[1:]:
+        path, prefix, methods, needed = re.match(
+            r'"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*(?:or_limited\()?\{([^}]*)\}', row).groups("")
+        taken = re.findall(r"\w+", "".join(re.findall(r"takes\(\{([^}]*)\}", row)))
+        routes.append(ProgramRoute(path, prefix == "true", methods.split(),
+                                   [spelled[each.strip()[1:].lower()] for each in needed.split(",") if each],
+                                   frozenset(name for each in taken for name in lists.get(each, each).split())))
+    assert len(routes) == len(re.findall(r"\b(?:local|routed|delegated)\(", table)), "the table has another form"
+    return routes
 
 
 def basic(user_name, password, scheme="Basic"):

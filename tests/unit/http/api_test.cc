@@ -84,9 +84,9 @@ TEST_F(ApiTest, OptionsNeedNoValidRequest) {
   EXPECT_EQ(ask("OPTIONS /anything?timeout=x"), "200 ");
 }
 
-TEST_F(ApiTest, ParametersAreCheckedBeforeThePath) {
-  EXPECT_EQ(ask("GET /nowhere?timeout=x"), "400 timeout is not a valid duration\n");
-  EXPECT_EQ(ask("GET /db/execute?q="), "400 query parameter not set\n");
+TEST_F(ApiTest, ParametersAreCheckedBeforeTheMethod) {
+  EXPECT_EQ(ask("GET /db/execute?timeout=x"), "400 timeout is not a valid duration\n");
+  EXPECT_EQ(ask("PUT /db/query?q="), "400 query parameter not set\n");
   EXPECT_EQ(response_.content_type, net::kTextType);
 }
 
@@ -127,6 +127,7 @@ TEST_F(ApiTest, ReportsUnopenedStore) {
   EXPECT_EQ(ask("POST /db/execute?queue", R"(["SELECT 1"])"), "503 store not open\n");
   EXPECT_EQ(ask("POST /db/request", R"(["SELECT 1"])"),
             R"(503 {"results":[],"error":"store not open"})");
+  headers_.fields = {{"Content-Length", "0"}};
   for (const char* line :
        {"POST /snapshot", "POST /reap", "POST /boot", "POST /scrub", "GET /db/sql?q=SELECT+1",
         "GET /db/backup", "GET /db/backup?noleader&fmt=sql", "POST /db/load", "GET /db/queue"}) {

@@ -27,7 +27,7 @@ TEST(ParametersTest, DecodesNamesAndValues) {
   EXPECT_EQ(parameters.text("missing", "otherwise"), "otherwise");
 }
 
-TEST(ParametersTest, FlagsAreOnWhateverTheirValue) {
+TEST(ParametersTest, NameIsPresentWhateverItsValue) {
   for (const char* query : {"pretty", "pretty=", "pretty=yes", "pretty=false", "pretty=0"}) {
     EXPECT_TRUE(parse(query).has("pretty")) << query;
   }
@@ -64,39 +64,9 @@ TEST(ParametersTest, TheFirstBadEscapeIsNamed) {
   EXPECT_EQ(error("a=%&timeout=x"), "invalid URL escape \"%\"");
 }
 
-TEST(ParametersTest, ValuesAreCheckedInTheOrderThatClientsKnow) {
-  EXPECT_EQ(error("freshness_strict&timeout=x"), "freshness_strict requires freshness");
-  EXPECT_EQ(error("freshness_strict&freshness=1s"), "");
-  EXPECT_EQ(error("linearizable_timeout=x&db_timeout=x&freshness=x&timeout=x&retries=x&q="),
-            "timeout is not a valid duration");
-  EXPECT_EQ(error("linearizable_timeout=x&db_timeout=x&freshness=x"),
-            "freshness is not a valid duration");
-  EXPECT_EQ(error("linearizable_timeout=x&db_timeout=x"), "db_timeout is not a valid duration");
-  EXPECT_EQ(error("retries=x&linearizable_timeout=x"),
-            "linearizable_timeout is not a valid duration");
-  EXPECT_EQ(error("q=&trailing_logs=x&retries=x"), "retries is not a valid integer");
-  EXPECT_EQ(error("q=&trailing_logs=x"), "trailing_logs is not a valid integer");
-  EXPECT_EQ(error("q="), "query parameter not set");
-  EXPECT_EQ(error("q"), "query parameter not set");
-}
-
-TEST(ParametersTest, DurationsThatAreNone) {
-  for (const char* value :
-       {"", "1", "1d", "1S", "%201s", "1s%20", "1e3s", "1m1", "2562048h", "+1s"}) {
-    EXPECT_EQ(error(std::string("timeout=") + value), "timeout is not a valid duration") << value;
-  }
-  EXPECT_EQ(error("timeout=%2B1s"), "");
-  EXPECT_EQ(error("timeout"), "timeout is not a valid duration");
-}
-
-TEST(ParametersTest, IntegersThatAreNone) {
-  for (const char* value : {"", "x", "1.0", "0x1", "1_0", "%201", "1%20", "%2B-1", "-%2B1", "--1",
-                            "9223372036854775808"}) {
-    EXPECT_EQ(error(std::string("retries=") + value), "retries is not a valid integer") << value;
-  }
-  for (const char* value : {"0", "-1", "%2B7", "007", "9223372036854775807"}) {
-    EXPECT_EQ(error(std::string("retries=") + value), "") << value;
-  }
+TEST(ParametersTest, QueryParsesToTheSameParameters) {
+  Parameters parameters = parse("q=a%3Bb%26c%3Dd+%2B%25%23&pretty&a%20b=%e2%82%AC");
+  EXPECT_EQ(parse(parameters.to_query()).pairs(), parameters.pairs());
 }
 
 TEST(PercentDecodeTest, APlusIsABlankOnlyInQueries) {

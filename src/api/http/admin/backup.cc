@@ -7,6 +7,7 @@
 #include "common/base/bytes.h"
 #include "common/base/file_system.h"
 #include "common/base/gzip.h"
+#include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "common/net/connection_reply.h"
 #include "storage/replica/data_directory.h"
@@ -105,6 +106,8 @@ class BackupReply {
   void finish(const Status& status) {
     if (!status.ok()) {
       if (stream_) return;
+      if (status.code() == Code::kInvalid)
+        return reply_->send(net::Response::text(400, status.text()));
       if (on_rejected_) return on_rejected_(status);
       return reply_->send(net::Response::text(500, status.text()));
     }
@@ -167,11 +170,23 @@ Status send_rebuilt(replica::DataDirectory& directory, sqlite::Connection& conne
   return copy.ok() ? send_file(**copy, to) : copy.error();
 }
 
+Status check_backup_options(const net::Parameters& parameters) {
+  const std::string_view format = parameters.text("fmt", "");
+  if (!is_one_of(format, {"", "binary", "delete", "sql"})) {
+    return invalid("fmt must be binary, delete or sql, not " + json_string(format));
+  }
+  const Options options = options_of(parameters);
+  if (options.vacuum && options.format != Format::kBinary) return invalid("invalid backup format");
+  if (!parameters.has("tables")) return {};
+  // The client would get all tables.
+  if (options.format != Format::kSql) return invalid("tables requires fmt=sql");
+  return options.tables.empty() ? invalid("tables needs names, separated by commas") : Status();
+}
+
 // If it returns true, it has answered.
-bool refuses_format(const Options& options, net::Reply& reply) {
-  const bool refuses = options.vacuum && options.format != Format::kBinary;
-  if (refuses) reply.send(net::Response::text(400, "invalid backup format"));
-  return refuses;
+bool refuses_backup(LocalNode&, net::Request& request, net::Reply& reply) {
+  const Status status = check_backup_options(request.parameters);
+  return !status.ok() && refuse_with(net::Response::text(400, status.text()), reply);
 }
 
 void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
@@ -179,7 +194,6 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
   // If it is set, only the leader may answer.
   OnRejected& on_rejected = attempt.on_rejected;
   Options options = options_of(request.parameters);
-  if (refuses_format(options, *reply)) return;
   if (!node.is_open()) return reply->send(not_open_yet());
   replica::ClusterMember& member = node.member();
   if (on_rejected && !member.is_leader()) return on_rejected({Code::kNotLeader, "not leader"});
@@ -233,16 +247,18 @@ ProxyOptions backup_proxy_options(LocalNode& node, const net::Request& request) 
 
 }  // namespace
 
-Operation backup_operation() { return {.run = backup_here, .proxy_options = backup_proxy_options}; }
-
-void local_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  backup_here(node, request, std::move(reply), {});
+Operation backup_operation() {
+  return {.refuses = refuses_backup, .run = backup_here, .proxy_options = backup_proxy_options};
 }
 
-BackupOfCopy accept_backup_of_copy(LocalNode& node, const net::Request& request,
+void local_backup(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (!refuses_backup(node, request, *reply)) backup_here(node, request, std::move(reply), {});
+}
+
+BackupOfCopy accept_backup_of_copy(LocalNode& node, net::Request& request,
                                    const std::shared_ptr<net::Reply>& reply) {
+  if (refuses_backup(node, request, *reply)) return {};
   const Options options = options_of(request.parameters);
-  if (refuses_format(options, *reply)) return {};
   return [&node, options, reply](File& file, sqlite::Connection& connection,
                                  OnBackupProgress on_progress) {
     BackupReply to(options, reply, nullptr, [] {});

@@ -24,7 +24,7 @@ using OnBackupProgress = std::function<Status(std::uint64_t done, std::uint64_t 
 // error, the response is cut short or has not begun. It does not count as the node's last backup.
 using BackupOfCopy = std::move_only_function<Status(File&, sqlite::Connection&, OnBackupProgress)>;
 // Empty if the request is invalid; then it is answered.
-BackupOfCopy accept_backup_of_copy(LocalNode& node, const net::Request& request,
+BackupOfCopy accept_backup_of_copy(LocalNode& node, net::Request& request,
                                    const std::shared_ptr<net::Reply>& reply);
 
 // POST /snapshot: takes a snapshot of this node's database.

@@ -201,8 +201,6 @@ void load_here(LocalNode& node, const net::Request& request, std::shared_ptr<net
   const std::shared_ptr<Upload> body = upload_of(request);
   const net::Parameters& parameters = request.parameters;
   RequestOptions options(parameters, node);
-  options.format = {.pretty = options.format.pretty, .errors = options.format.errors};
-  options.flags = {.timings = parameters.has("timings")};
   options.content_type = net::kTextType;  // as clients expect
   const std::string& served_by = node.served_by(request);
   const bool any_bytes = parameters.has("not_utf8");

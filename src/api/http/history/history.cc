@@ -185,17 +185,6 @@ void cancel_job_here(LocalNode& node, net::Request& request,
 }
 
 bool refuses_erasure(LocalNode&, net::Request& request, net::Reply& reply) {
-  // A client that sends one of these means to keep something.
-  for (const char* name : {"table", "user", "since", "until", "min_rows", "limit", "from", "at",
-                           "before", "noleader"}) {
-    if (!request.parameters.has(name)) continue;
-    return refuse_with(
-        net::Response::text(
-            400,
-            fmt::format("an erasure has no parameter '{}': it deletes all history on all members",
-                        name)),
-        reply);
-  }
   if (!request.body.empty()) {
     return refuse_with(net::Response::text(400, "an erasure has no body: it deletes all history"),
                        reply);

@@ -115,13 +115,6 @@ bool asks_for_the_past(const net::Request& request) {
   return request.parameters.has("at") || request.parameters.has("before");
 }
 
-bool names_a_past_state(const net::Request& request) {
-  const auto names_one = [&](std::string_view name) {
-    return history::parse_target(request.parameters.text(name, ""), false, WallTime()).ok();
-  };
-  return asks_for_the_past(request) && (names_one("at") || names_one("before"));
-}
-
 Operation past_query_operation() { return history_operation(past_query_here); }
 
 Operation past_backup_operation() { return history_operation(past_backup_here); }

@@ -7,8 +7,6 @@ namespace rqlite::http {
 
 // Whether the request has the parameter `at` or `before`.
 bool asks_for_the_past(const net::Request& request);
-// Whether the value of one of them is a write or a time.
-bool names_a_past_state(const net::Request& request);
 
 // /db/query and /db/backup for a request that asks_for_the_past().
 Operation past_query_operation();

@@ -51,27 +51,17 @@ Status add_undo_names(std::string_view list, undo::Names& names) {
   }
 }
 
-// Other routes ignore unknown and repeated parameters. Here, `tables=a` would undo all tables.
-Status read_undo_selection(std::string_view query, UndoRequest& asked) {
+Status read_undo_selection(const net::Parameters& parameters, UndoRequest& asked) {
   undo::Selection& selection = asked.options.selection;
-  static const undo::Names kOthers{"skip",     "fmt",        "inexact",  "pretty",
-                                   "noleader", "timeout",    "redirect", "retries",
-                                   "errors",   "whole_rows", "mcp",      ""};
-  while (!query.empty()) {
-    const std::string_view pair = take_until(query, '&');
-    const std::string name(pair.substr(0, pair.find('=')));
-    if (kOthers.contains(name)) continue;
-    if (name != "table" && name != "copy" && name != "user")
-      return invalid("unknown parameter: " + name);
-    const auto list =
-        net::percent_decode(pair.substr(std::min(name.size() + 1, pair.size())), true);
-    if (!list.ok()) return list.error();
-    if (name == "user") {
-      if (asked.author) return invalid("an undo can select only one user");
-      asked.author = {*list};
-      continue;
-    }
-    RETURN_IF_ERROR(add_undo_names(*list, name == "table" ? selection.tables : selection.copies));
+  for (const std::string_view list : parameters.all("table")) {
+    RETURN_IF_ERROR(add_undo_names(list, selection.tables));
+  }
+  for (const std::string_view list : parameters.all("copy")) {
+    RETURN_IF_ERROR(add_undo_names(list, selection.copies));
+  }
+  for (const std::string_view name : parameters.all("user")) {
+    if (asked.author) return invalid("an undo can select only one user");
+    asked.author = {std::string(name)};
   }
   return {};
 }
@@ -94,13 +84,12 @@ Result<UndoRequest> parse_undo(LocalNode& node, const net::Request& request) {
                     .pretty = parameters.has("pretty"),
                     .user = node.users().sender_of(request),
                     .sender = node.users().describe(request)};
-  if (asked.applies && asked.wants_script) return invalid("fmt=sql needs GET");
   if (asked.applies && parameters.has("noleader") && !node.member().is_leader()) {
     return invalid(
         "only the leader can undo: make this node the leader, or get its script with fmt=sql");
   }
   asked.options.selection.whole_rows = parameters.has("whole_rows");
-  RETURN_IF_ERROR(read_undo_selection(request.raw_query, asked));
+  RETURN_IF_ERROR(read_undo_selection(parameters, asked));
   if (parameters.has("mcp")) {
     if (!asked.author) return invalid("mcp needs user, which is empty for clients without a name");
     asked.author->is_tool = true;

@@ -73,13 +73,6 @@ Result<LetterSelection> select_letters(const net::Request& request) {
     if (number) to = *number;
     return number ? Status() : invalid(name + " is not a number");
   };
-  // A mistyped selection would discard more than its sender wants.
-  if (const auto unknown = parameters.first_other_than(
-          {"all", "error", "force", "from", "limit", "node", "pretty", "redirect", "retries",
-           "sequence_number", "table", "timeout", "timings", "to", "user"});
-      unknown && request.method == "DELETE") {
-    return invalid("nothing is removed: the parameter " + json_string(*unknown) + " is unknown");
-  }
   Result<queue::LetterFilter> filter = filter_of(parameters);
   if (!filter.ok()) return filter.error();
   LetterSelection selection{.range = {}, .filter = *std::move(filter)};
@@ -88,16 +81,13 @@ Result<LetterSelection> select_letters(const net::Request& request) {
     return invalid("sequence_number cannot be combined with from or to");
   }
   if (parameters.has("all")) {
-    const bool selects =
-        is_one || parameters.has("from") || parameters.has("to") || parameters.has("limit");
-    if (request.method == "POST" && !selects) return selection;
-    return invalid("all is only for POST, without another selection than user and table");
+    if (!is_one && !parameters.has("from") && !parameters.has("to")) return selection;
+    return invalid("all cannot be combined with sequence_number, from or to");
   }
   // A client must not remove letters that have arrived since it looked.
-  if (request.method != "GET" && ((!is_one && !parameters.has("to")) || parameters.has("limit"))) {
+  if (request.method != "GET" && !is_one && !parameters.has("to")) {
     return invalid(
-        "select dead letters with sequence_number=<number> or to=<number>, and no limit. POST also "
-        "takes all");
+        "select dead letters with sequence_number=<number> or to=<number>. POST also takes all");
   }
   RETURN_IF_ERROR(read(is_one ? "sequence_number" : "from", selection.range.first));
   RETURN_IF_ERROR(read(is_one ? "sequence_number" : "to", selection.range.last));
@@ -320,7 +310,7 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
     return forward_to_node(node, **owner, std::move(request), timeout, std::move(reply),
                            node_not_reached);
   }
-  if (request.method == "GET" && request.parameters.has("count")) {
+  if (request.parameters.has("count")) {
     node.letter_lister().post([&node, selected, reply] {
       reply->send(with_node(count_letters(node.queue()->dead_letters(), selected), node));
     });

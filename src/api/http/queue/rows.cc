@@ -9,11 +9,10 @@
 #include "api/http/queue/rows_body.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/pending_request.h"
+#include "api/http/routing/route_parameters.h"
 #include "common/base/json_text.h"
 #include "common/base/text.h"
 #include "services/queue/write_queue.h"
-#include "services/requests/requests.h"
-#include "storage/command/level.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
 
@@ -28,18 +27,15 @@ std::string_view table_in_path(const net::Request& request) {
 // A sender that meant to send rows must not take the success of an empty batch for its own.
 std::optional<net::Response> refusal_of_missing_body(const net::Request& request) {
   if (!trimmed(request.body, kJsonBlanks).empty()) return std::nullopt;
-  if (const auto unknown = request.parameters.first_other_than(
-          {"column", "db_timeout", "errors", "extra", "noleader", "pretty", "queue", "raft_index",
-           "redirect", "results", "retries", "timeout", "timings", "transaction", "wait"})) {
+  // The route has dropped the parameters that it does not take.
+  Result<net::Parameters> sent = net::Parameters::parse(request.raw_query);
+  for (const auto& [name, value] : sent->pairs()) {
+    if (request.parameters.has(name) || is_harmless(name) ||
+        is_one_of(name, {"queue", "db_timeout"}))
+      continue;
     return net::Response::text(400,
-                               "the body is empty, and the parameter " + json_string(*unknown) +
+                               "the body is empty, and the parameter " + json_string(name) +
                                    " is unknown: send rows as JSON in the body, not in the URL");
-  }
-  // The node that a client reaches answers this route itself, so these are the client's headers.
-  if (request.body.empty() && request.headers->values("Content-Length").empty() &&
-      request.headers->values("Transfer-Encoding").empty()) {
-    return net::Response::text(
-        411, "the request has no Content-Length, so its body was not read: nothing is queued");
   }
   return std::nullopt;
 }
@@ -71,9 +67,6 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
       request.headers->values("Idempotency-Key").empty()) {
     queue::impose_transaction(options.flags, node.member().level());
   }
-  options.flags.spreads_keys = request.parameters.has("extra");
-  if (const Status level = requests::has_level_for(node.member(), options.flags); !level.ok())
-    return reply->send(retry_later(level.text()));
   node.counters().add(Counter::kQueuedExecutions);
   Result<Bytes> encoded = encode_rows(node, request, options.flags, sender.view());
   if (!encoded.ok()) {

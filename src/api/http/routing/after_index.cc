@@ -28,10 +28,8 @@ bool is_far_beyond(raft::Index index, raft::Index last) {
 
 void read_after_index(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply,
                       std::function<void(net::Request&)> then) {
-  const auto number = to_number(request.parameters.text("after", ""));
-  if (!number) return reply->send(net::Response::text(400, "after is not a valid Raft index"));
   if (!node.is_open()) return reply->send(not_open_yet());
-  const raft::Index index(*number);
+  const raft::Index index(to_number(request.parameters.text("after", "")).value_or(0));
   replica::Database& database = node.database();
   if (database.applied_index() >= index) return then(request);
   const Nanos timeout = std::min(timeout_of(request.parameters), kAfterWaitMax);

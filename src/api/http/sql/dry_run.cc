@@ -22,20 +22,13 @@ using transactions::DryRunReply;
 // The statements as the real run would have them, but without an idempotency key.
 Result<requests::Statements> parse_dry_run(const LocalNode& node, net::Request& request,
                                            command::RequestFlags flags) {
-  const net::Parameters& parameters = request.parameters;
   flags.unified = true;
-  flags.qualify_columns = parameters.has("qualify_columns");
-  flags.script = parameters.has("script");
-  if (flags.script && flags.transaction) return invalid("a script has no parameter 'transaction'");
-  flags.bails = flags.script && parameters.has("bail");
-  flags.is_all_or_nothing = flags.script && parameters.has("atomic");
-  const bool has_session = flags.script && parameters.has("session");
-  flags.is_of_tool = flags.script && is_tool_call(request);
-  flags.keeps_session = has_session && !parameters.has("last");
-  return parse_statements(
-      node, request, flags,
-      {.may_write = false,
-       .texts = has_session ? requests::Texts::kAfterSession : requests::Texts::kToRun});
+  SqlRoute route{.may_write = false};
+  if (request.parameters.has("script")) {
+    route.texts = read_as_script(request.parameters, flags);
+    flags.is_of_tool = is_tool_call(request);
+  }
+  return parse_statements(node, request, flags, route);
 }
 
 net::Response dry_run_response(const LocalNode& node, const DryRunReply& outcome,
@@ -98,14 +91,13 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
                           execution::Level::kLinearizable),
       .timeout = parameters.duration("db_timeout", {})});
   const auto run = [&node, &served_by = node.served_by(request), call, options, reply,
-                    on_rejected = std::move(attempt.on_rejected),
-                    qualifies = parameters.has("qualify_columns")](bool only_reads) {
+                    on_rejected = std::move(attempt.on_rejected)](bool only_reads) {
     if (!only_reads)
       return run_on_branch(node, std::move(*call), options, served_by, reply, on_rejected);
     answer_dry_query(node,
                      {.request = std::move(call->request),
                       .level = call->level,
-                      .qualify_columns = qualifies,
+                      .qualify_columns = options.flags.qualify_columns,
                       .timeout = call->timeout},
                      {options, reply, served_by, on_rejected});
   };

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/http/request_options.h"
+#include "api/http/routing/parameter.h"
 #include "api/http/routing/read_level.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/sql_request.h"
@@ -195,18 +196,11 @@ class UnifiedClient final : public requests::Client {
 SqlRoute unified_route(const LocalNode& node, const net::Request& request,
                        command::RequestFlags& flags) {
   flags.unified = true;
-  flags.qualify_columns = request.parameters.has("qualify_columns");
   SqlRoute route{.counter = Counter::kRequestStatements};
   if (request.path != "/db/script") return route;
-  flags.script = true;
-  flags.bails = request.parameters.has("bail");
-  flags.is_all_or_nothing = request.parameters.has("atomic");
+  route.texts = read_as_script(request.parameters, flags);
   flags.is_of_tool = is_tool_call(request) && node.is_open() &&
                      command::marks_tool_requests(node.member().level());
-  if (request.parameters.has("session")) {
-    route.texts = requests::Texts::kAfterSession;
-    flags.keeps_session = !request.parameters.has("last");
-  }
   return route;
 }
 
@@ -215,9 +209,6 @@ void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
   RequestOptions options(request.parameters, node);
   const command::RequestFlags& flags = options.flags;
   const SqlRoute route = unified_route(node, request, options.flags);
-  if (flags.script && flags.transaction) {
-    return reply->send(net::Response::text(400, "a script has no parameter 'transaction'"));
-  }
   std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
   if (!encoded) return;
   if (flags.script) {
@@ -237,7 +228,7 @@ bool refuses_unified(LocalNode& node, net::Request&, net::Reply& reply) {
 }
 
 std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) {
-  command::RequestFlags flags;
+  command::RequestFlags flags = flags_of(request.parameters);
   const SqlRoute route = unified_route(node, request, flags);
   return peek_at_statements(node, request, flags, route);
 }

@@ -31,6 +31,13 @@ Result<requests::Statements> parse_statements(const LocalNode& node, net::Reques
   return parser.parse_json(request.body, flags, *key, route.texts, sender.view());
 }
 
+requests::Texts read_as_script(const net::Parameters& parameters, command::RequestFlags& flags) {
+  flags.script = true;
+  if (!parameters.has("session")) return requests::Texts::kToRun;
+  flags.keeps_session = !parameters.has("last");
+  return requests::Texts::kAfterSession;
+}
+
 std::optional<net::Response> check_statements(LocalNode& node, const RequestOptions& options,
                                               const Result<requests::Statements>& parsed,
                                               const SqlRoute& route) {

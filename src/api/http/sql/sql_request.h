@@ -28,6 +28,9 @@ struct SqlRoute {
 Result<requests::Statements> parse_statements(const LocalNode& node, net::Request& request,
                                               command::RequestFlags flags, const SqlRoute& route);
 
+// Makes the request a part of a script, and returns what its body begins with.
+requests::Texts read_as_script(const net::Parameters& parameters, command::RequestFlags& flags);
+
 // Counts the statements. Returns the response if they must not run.
 std::optional<net::Response> check_statements(LocalNode& node, const RequestOptions& options,
                                               const Result<requests::Statements>& parsed,

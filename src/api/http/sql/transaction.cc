@@ -1,13 +1,12 @@
 #include "api/http/sql/transaction.h"
 
-#include <fmt/format.h>
-
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "api/http/request_options.h"
+#include "api/http/routing/parameter.h"
 #include "api/http/routing/read_level.h"
 #include "api/http/sql/query.h"
 #include "api/http/sql/sql_request.h"
@@ -45,29 +44,22 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
   call.user = node.users().user_of(request);
   call.sender = node.users().sender_of(request);
   if (call.end == Call::End::kRollBack) return {};
-  for (const char* name : {"queue", "transaction", "freshness"}) {
-    if (parameters.has(name))
-      return invalid(fmt::format("a transaction has no parameter '{}'", name));
-  }
   if (call.name.empty()) {
     call.begin = {.level = level_of(parameters, node.member()),
                   .reads_only = parameters.has("read_only"),
                   .script = parameters.has("session"),
                   .is_interactive = parameters.has("interactive"),
                   .is_immediate = parameters.has("immediate")};
-  } else if (parameters.has("after")) {
-    return invalid("only the first request of a transaction has the parameter 'after'");
   }
   call.timeout = parameters.duration("db_timeout", {});
   Result<std::string> key = idempotency_key(request);
   if (!key.ok()) return key.error();
   if (call.end == Call::End::kCommit) call.key = std::move(*key);
   if (trimmed(request.body, " \t\r\n").empty()) return {};
+  command::RequestFlags flags = flags_of(parameters);
+  flags.unified = true;
   Result<requests::Statements> parsed = parse_statements(
-      node, request,
-      {.timings = parameters.has("timings"),
-       .unified = true,
-       .qualify_columns = parameters.has("qualify_columns")},
+      node, request, flags,
       // The key belongs to the commit, not to these statements.
       {.may_write = false,
        .texts = call.begin.script ? requests::Texts::kAfterSession : requests::Texts::kToRun});

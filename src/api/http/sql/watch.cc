@@ -119,10 +119,6 @@ void subscribe_when_current(LocalNode& node, watch::Subscription subscription) {
 }  // namespace
 
 void watch_query(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
-  if (request.parameters.has("freshness")) {
-    return reply->send(net::Response::text(
-        400, "a live query has no parameter 'freshness': it is 10s, or unlimited with level=none"));
-  }
   Result<Bytes> statements = watched_statements(node, request);
   if (!statements.ok()) return reply->send(net::Response::text(400, statements.error().text()));
   if (!node.is_open()) return reply->send(not_open_yet());
