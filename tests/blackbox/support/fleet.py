@@ -217,6 +217,8 @@ class Fleet:
         assert not self.letters()
         overdue = f"SELECT 1 FROM readings WHERE at < unixepoch() - {self.days_kept * DAY} LIMIT 1"
         eventually(lambda: not self.rows(overdue), TIMEOUT)
+        # A follower may have answered that, and applied the job's write before the leader has.
+        self.drain()
         measured = Counter()
         for each in self.devices.values():
             for rows in each.measured.values():
