@@ -48,7 +48,6 @@ TEST_F(AdmissionQueueTest, RequestsOfSimilarSizesKeepTheirOrder) {
 
 TEST_F(AdmissionQueueTest, SmallestPassesAllLargeOnes) {
   for (const std::size_t bytes : {1000U, 1000U, 100U, 10U}) enter(bytes);
-  EXPECT_TRUE(line_.next(passed_bytes_max_).passes);
   EXPECT_THAT(admit_all(), ElementsAre(4, 3, 1, 2));
 }
 
@@ -68,6 +67,36 @@ TEST_F(AdmissionQueueTest, LessThanTheLimitPassesARequest) {
   EXPECT_THAT(admit_all(), ElementsAre(2, 3, 1, 4));
 }
 
+TEST_F(AdmissionQueueTest, OneRequestPassesHoweverLowTheLimitIs) {
+  passed_bytes_max_ = 1;
+  for (const std::size_t bytes : {1000U, 10U, 10U}) enter(bytes);
+  EXPECT_THAT(admit_all(), ElementsAre(2, 1, 3));
+}
+
+TEST_F(AdmissionQueueTest, LargeRequestPassesSmallOnesOnlyAfterAsManyOfTheirBytes) {
+  for (int i = 0; i < 100; i++) enter(10, "many");
+  enter(100);
+  enter(100);
+  const std::vector<std::uint64_t> tickets = admit_all();
+  EXPECT_EQ(tickets[19], 101U);  // it leaves as much as it takes
+  EXPECT_EQ(tickets[30], 102U);
+}
+
+TEST_F(AdmissionQueueTest, NothingIsSavedWhileNoSenderWantsToPass) {
+  for (int i = 0; i < 100; i++) enter(10, "many");
+  for (int i = 0; i < 50; i++) admit();
+  enter(100);
+  EXPECT_EQ(admit_all()[19], 101U);
+}
+
+TEST_F(AdmissionQueueTest, SavingsOutlastTheOldestRequestsThatGiveUp) {
+  for (int i = 0; i < 100; i++) enter(10, "many");
+  enter(10);
+  EXPECT_EQ(admit(), 1U);
+  EXPECT_TRUE(line_.take(2).has_value());
+  EXPECT_EQ(admit(), 101U);
+}
+
 TEST_F(AdmissionQueueTest, SenderDoesNotPassItself) {
   enter(1000, "a");
   enter(10, "a");
@@ -75,10 +104,10 @@ TEST_F(AdmissionQueueTest, SenderDoesNotPassItself) {
 }
 
 TEST_F(AdmissionQueueTest, SenderWithManyRequestsTakesTurnsWithOthers) {
-  for (int i = 0; i < 5; i++) enter(100, "many");
-  enter(150, "b");
-  enter(150, "c");
-  EXPECT_THAT(admit_all(), ElementsAre(6, 1, 7, 2, 3, 4, 5));
+  for (int i = 0; i < 6; i++) enter(100, "many");
+  enter(100, "b");
+  enter(100, "c");
+  EXPECT_THAT(admit_all(), ElementsAre(1, 7, 2, 8, 3, 4, 5, 6));
 }
 
 TEST_F(AdmissionQueueTest, CancelledRequestNoLongerCountsForItsSender) {
@@ -99,7 +128,8 @@ TEST_F(AdmissionQueueTest, EachSenderKeepsItsOrderAndNoRequestStarves) {
       std::size_t bytes;
     };
     std::map<std::uint64_t, Sent> waiting;
-    std::size_t passed = 0;
+    std::size_t passed_bytes = 0;
+    std::size_t oldest_bytes = 0;  // of the requests that were admitted as the oldest
     for (int step = 0; step < 300 || !waiting.empty(); step++) {
       if (step < 300 && (waiting.empty() || random.chance(0.55))) {
         const Sent sent{std::string(random.below(4), 's'), std::size_t{1} << random.below(12)};
@@ -112,8 +142,8 @@ TEST_F(AdmissionQueueTest, EachSenderKeepsItsOrderAndNoRequestStarves) {
       for (auto older = waiting.begin(); older->first < ticket; ++older)
         ASSERT_TRUE(sent.sender.empty() || older->second.sender != sent.sender);
       const auto& [oldest_ticket, oldest] = *waiting.begin();
-      ASSERT_TRUE(ticket == oldest_ticket || passed == 0 || passed + sent.bytes < oldest.bytes);
-      passed = ticket == oldest_ticket ? 0 : passed + sent.bytes;
+      (ticket == oldest_ticket ? oldest_bytes : passed_bytes) += sent.bytes;
+      ASSERT_LE(passed_bytes, oldest_bytes + (ticket == oldest_ticket ? 0 : oldest.bytes));
       waiting.erase(ticket);
     }
     ASSERT_TRUE(line_.empty());

@@ -148,8 +148,9 @@ void PacedNode::send(Connection& connection) {
     accepted_.push_back({{senders.rows, takes}, now});
     invisible_work_ += takes;
   };
+  const Original letter{.number = senders_[connection.senders].are_letters ? 1U : 0U};
   queue_->push(
-      {requests_[connection.senders], nullptr, clock_.now() + kClientTimeout, on_decision});
+      {requests_[connection.senders], nullptr, clock_.now() + kClientTimeout, on_decision, letter});
 }
 
 void PacedNode::write_plain() {

@@ -45,6 +45,7 @@ class PacedNode final : private WriterModel::World {
     Nanos takes{0};         // beyond the time for the rows
     std::string user = {};  // a limited one, which all connections share
     int requests_max = INT32_MAX;
+    bool are_letters = false;  // of one resend, which offers each as a connection would
   };
   // What users have seen during one call of run().
   struct Figures {

@@ -25,6 +25,7 @@ constexpr double kIndexedRate = 0.75 * kWriterRate;
 
 Senders full_speed() { return {.connections = 32, .rows = 50}; }
 Senders buffers() { return {.connections = 4, .rows = 10'000}; }
+Senders busy_import() { return {.connections = 4, .rows = 1000}; }
 Senders steady(double rows_per_second) {
   const Nanos every(static_cast<Nanos::rep>(10 * 50 * 1e9 / rows_per_second));
   return {.connections = 10, .rows = 50, .every = every};
@@ -162,6 +163,42 @@ TEST(PacingTest, BuffersKeepAboutHalfOfTheRateBesideAnyNumberOfSmallSenders) {
   const Figures figures = settled(node);
   EXPECT_GT(figures.senders[0].rows_per_second, 0.3 * kWriterRate);
   EXPECT_GT(figures.senders[1].rows_per_second, 0.3 * kWriterRate);
+}
+
+// Many small requests of one sender. 5,000 rows are as much work as five requests of the import.
+
+TEST(PacingTest, ResendDoesNotStarveBesideAnImport) {
+  PacedNode node;
+  node.add(busy_import());
+  node.run(3s);
+  node.add({.connections = 5000, .requests_max = 5000, .are_letters = true});
+  EXPECT_LT(node.run(3s).senders[1].waits.longest(), 0.3);
+}
+
+TEST(PacingTest, DevicesWithOneLoginDoNotStarveBesideAnImport) {
+  PacedNode node;
+  node.add(busy_import());
+  node.run(3s);
+  node.add({.connections = 2000, .user = "devices", .requests_max = 2000});
+  EXPECT_LT(node.run(3s).senders[1].waits.longest(), 0.15);
+}
+
+TEST(PacingTest, ImportAndBusyDevicesWithOneLoginShareTheRate) {
+  PacedNode node;
+  node.add(busy_import());
+  node.add({.connections = 2000, .rows = 5, .user = "devices"});
+  const Figures figures = settled(node);
+  EXPECT_GT(figures.senders[0].rows_per_second, 0.3 * kWriterRate);
+  EXPECT_GT(figures.senders[1].rows_per_second, 0.3 * kWriterRate);
+}
+
+TEST(PacingTest, SmallSenderDoesNotWaitBehindTheStillSmallerRequestsOfOneUser) {
+  PacedNode node;
+  node.add(busy_import());
+  node.add({.connections = 4000, .rows = 5, .user = "devices"});
+  node.add({.rows = 10, .every = 50ms});
+  const Figures figures = settled(node);
+  EXPECT_LT(figures.senders[2].waits.longest(), figures.senders[1].waits.median() / 10);
 }
 
 // Slow statements.

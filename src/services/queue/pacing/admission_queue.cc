@@ -35,14 +35,18 @@ AdmissionQueue::Next AdmissionQueue::next(std::size_t passed_bytes_max) const {
   if (2 * bulk > rank_of(oldest_ticket, oldest).first) return {oldest_ticket, oldest.bytes()};
   const std::size_t bytes = waiting_.at(ticket).bytes();
   // Each leaves as much as it takes, for still smaller ones.
-  const bool passes =
-      passed_bytes_ == 0 || passed_bytes_ + 2 * bytes <= std::min(oldest.bytes(), passed_bytes_max);
-  return passes ? Next{ticket, bytes, true} : Next{oldest_ticket, oldest.bytes()};
+  const std::size_t needed = 2 * bytes;
+  // The limit always lets one request pass, however slow the statements are.
+  const std::size_t granted = std::min(oldest.bytes(), std::max(passed_bytes_max, needed));
+  const std::int64_t allowance = balance_bytes_ + static_cast<std::int64_t>(granted);
+  if (std::cmp_less(allowance, needed))
+    return {oldest_ticket, oldest.bytes(), std::max<std::int64_t>(allowance, 0)};
+  return {ticket, bytes, balance_bytes_ - static_cast<std::int64_t>(bytes)};
 }
 
 AdmissionQueue::Entry AdmissionQueue::take_next(std::size_t passed_bytes_max) {
   const Next chosen = next(passed_bytes_max);
-  if (chosen.passes) passed_bytes_ += chosen.bytes;
+  balance_bytes_ = chosen.balance_bytes;
   return *take(chosen.ticket);
 }
 
@@ -50,7 +54,8 @@ std::optional<AdmissionQueue::Entry> AdmissionQueue::take(std::uint64_t ticket) 
   auto found = waiting_.extract(ticket);
   if (found.empty()) return std::nullopt;
   Waiting& taken = found.mapped();
-  if (empty() || ticket < waiting_.begin()->first) passed_bytes_ = 0;
+  // The next request does not pay for what has passed this one.
+  if (empty() || (balance_bytes_ < 0 && ticket < waiting_.begin()->first)) balance_bytes_ = 0;
   deadlines_.erase({taken.entry.arrival.deadline, ticket});
   ranks_.erase(rank_of(ticket, taken));
   if (const auto named = named_.find(taken.sender); named != named_.end()) {

@@ -21,9 +21,10 @@ namespace rqlite::queue {
 // all its waiting requests. The sender with the least bulk passes if it has at most half the bulk
 // of the oldest request's sender. So a small sender does not wait behind large ones.
 //
-// Those that pass a request are together smaller than it, apart from the first. So large requests
-// keep about half of the queue's rate, however many small senders there are. The requests of one
-// sender keep their order.
+// Each oldest request lets as many bytes pass as it has itself. What is too little for the sender
+// that wants to pass is saved, and added to what the next oldest request grants. So the oldest
+// requests keep at least half of the queue's rate, whether they are larger or smaller than those
+// that pass. The requests of one sender keep their order.
 //
 // Not thread-safe.
 class AdmissionQueue {
@@ -43,7 +44,7 @@ class AdmissionQueue {
   struct Next {
     std::uint64_t ticket = 0;
     std::size_t bytes = 0;
-    bool passes = false;  // an older request
+    std::int64_t balance_bytes = 0;  // of the queue, once this request is admitted
   };
   // No request counts as larger than `passed_bytes_max` for those that pass it. Precondition: not
   // empty.
@@ -75,8 +76,10 @@ class AdmissionQueue {
   std::map<std::uint64_t, Waiting> waiting_;                 // by ticket
   std::set<std::pair<TimePoint, std::uint64_t>> deadlines_;  // with the tickets
   std::map<Bytes, Sender> named_;
-  std::set<Rank> ranks_;          // one for each sender
-  std::size_t passed_bytes_ = 0;  // since the oldest request has become that
+  std::set<Rank> ranks_;  // one for each sender
+  // What earlier requests have saved, less what has passed the oldest one. Nothing is saved while
+  // no sender wants to pass, so that none can save up for a burst.
+  std::int64_t balance_bytes_ = 0;
 };
 
 }  // namespace rqlite::queue
