@@ -97,13 +97,29 @@ constexpr std::size_t kPeerConnectionsMax =
 
 constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a flag says more
 
-std::size_t client_connections_max(const OpenFiles& shares) {
-  return std::min(net::ServerLimits().connections_max, shares.clients);
-}
-
 std::size_t http_threads() {
   // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
   return std::max(1u, std::thread::hardware_concurrency() / 2);
+}
+
+// The memory from which clients get their shares. `ulimit` also counts the whole stack of each
+// thread, which is most of a small node's limit.
+std::uint64_t usable_memory_bytes() {
+  constexpr std::uint64_t kStackBytes = 8 << 20;
+  // Beside the two lanes of each HTTP thread. Four readers are among them.
+  constexpr std::uint64_t kOtherThreads = 26;
+  const std::uint64_t limit = memory_limit();
+  if (!memory_limit_counts_untouched()) return limit;
+  const std::uint64_t stacks = kStackBytes * (kOtherThreads + 2 * http_threads());
+  return std::max(limit - std::min(limit, stacks), limit / 8);
+}
+
+// No budget counts a connection's buffer, or a request below MemoryBudget::kCountedBodyBytes. So
+// the number of connections keeps these within half of the memory.
+std::size_t client_connections_max(const OpenFiles& shares) {
+  const std::uint64_t connection_bytes = memory_limit_counts_untouched() ? 32 << 10 : 16 << 10;
+  return std::min<std::uint64_t>({net::ServerLimits().connections_max, shares.clients,
+                                  usable_memory_bytes() / 2 / connection_bytes});
 }
 
 }  // namespace
@@ -137,7 +153,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
 }
 
 std::size_t request_bytes_max(const Options& options) {
-  const std::uint64_t usual = std::min(memory_limit() / 2, kRequestMemoryMax);
+  const std::uint64_t usual = std::min(usable_memory_bytes() / 2, kRequestMemoryMax);
   return (options.request_memory > 0 ? options.request_memory : usual) /
          http::RequestMemory::kCopies;
 }
