@@ -58,6 +58,7 @@ Status gunzip_body(Bytes& body, const RequestMemory& memory, const std::optional
   }));
   const std::uint64_t held = std::min(RequestMemory::kCopies * size, memory.options().bytes_max);
   RETURN_IF_ERROR(memory.admit(held, body.size(), reply));
+  RETURN_IF_ERROR(memory.admit_small_body(size, reply));
   if (content.size() < size) {
     constexpr std::size_t kPaddingBytes = 128;  // which the JSON parser appends
     content.clear();

@@ -16,8 +16,8 @@
 namespace rqlite::http {
 namespace {
 
-// A request that takes less holds no share for it.
-constexpr std::uint64_t kUncountedBytes = 1 << 20;
+// A request that takes less holds only the share of its body.
+constexpr std::uint64_t kUncountedBytes = RequestMemory::kCopies * MemoryBudget::kSmallBodyBytesMax;
 // A body's share may include so much of what follows the body.
 constexpr std::size_t kReadAheadBytes = 64 << 10;
 
@@ -131,12 +131,26 @@ Status RequestMemory::admit(std::uint64_t bytes, std::size_t counted,
   if (options_.allocatable_bytes != nullptr) {
     // The body is allocated already.
     if (const std::uint64_t left = options_.allocatable_bytes(); bytes - counted > left) {
-      if (options_.budget->report().bytes > own) return others_have_it();
+      const MemoryBudget::Report held = options_.budget->report();
+      if (held.bytes + held.small_bytes > own) return others_have_it();
       return too_large(bytes, left + counted).with_context("ulimit leaves this node little memory");
     }
   }
   auto share = std::make_unique<MemoryBudget::Share>(*options_.budget);
   if (!share->try_hold(bytes / kCopies - counted, own)) return others_have_it();
+  reply = std::make_shared<HoldingReply>(std::move(reply), std::move(share));
+  return {};
+}
+
+Status RequestMemory::admit_small_body(std::size_t bytes,
+                                       std::shared_ptr<net::Reply>& reply) const {
+  if (options_.budget == nullptr || bytes < MemoryBudget::kCountedBodyBytes ||
+      bytes >= MemoryBudget::kSmallBodyBytesMax) {
+    return {};
+  }
+  auto share = std::make_unique<MemoryBudget::Share>(*options_.budget);
+  // The server may count the compressed body.
+  if (!share->try_hold_body(bytes, /*own_bytes=*/bytes + kReadAheadBytes)) return others_have_it();
   reply = std::make_shared<HoldingReply>(std::move(reply), std::move(share));
   return {};
 }

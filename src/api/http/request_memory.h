@@ -45,6 +45,9 @@ class RequestMemory {
   // them. `counted`: what the budget counts for the request already. Fails as check() does, or with
   // kFull if others have the memory.
   Status admit(std::uint64_t bytes, std::size_t counted, std::shared_ptr<net::Reply>& reply) const;
+  // The same for a small body that the server has not counted, because it came compressed or as a
+  // WebSocket's message. It does nothing for a large one, which admit() counts.
+  Status admit_small_body(std::size_t bytes, std::shared_ptr<net::Reply>& reply) const;
 
  private:
   const Options options_;

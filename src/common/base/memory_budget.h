@@ -12,12 +12,15 @@
 
 namespace rqlite {
 
-// Limits the bytes that large requests and results hold together. Each holds a Share.
+// Limits the bytes that requests and large results hold together. Each holds a Share.
 //
 // Requests do not wait: try_hold() refuses them. Results may stay for as long as a slow client
 // reads, so they never take the last eighth away from requests. Callers of wait_to_hold() that
 // fit go on at once. The others are served in the order of their first call, and wait only for
 // those that came before them.
+//
+// Small bodies are counted apart, against a second limit of the same size. Otherwise one large
+// request would shut them all out, and a crowd of them would shut out all large work.
 //
 // Two exceptions prevent a deadlock. A share that is alone always fits. And the earliest caller of
 // wait_to_hold() always proceeds, because other shares may be released only when it has finished.
@@ -25,6 +28,11 @@ namespace rqlite {
 // Thread-safe. Must outlive its shares.
 class MemoryBudget {
  public:
+  // A shorter body is not counted, so most requests take no lock and are never refused. It takes
+  // less memory than its connection, and the number of connections is limited.
+  static constexpr std::size_t kCountedBodyBytes = 4 << 10;
+  static constexpr std::size_t kSmallBodyBytesMax = 256 << 10;
+
   explicit MemoryBudget(std::size_t bytes_max = SIZE_MAX) : bytes_max_(bytes_max) {}
 
   // For one thread at a time. It only grows, until release().
@@ -48,6 +56,21 @@ class MemoryBudget {
       request_bytes_ += bytes - bytes_;
       budget_.request_bytes_ += bytes - bytes_;
       grow(bytes);
+      release_small();
+      return true;
+    }
+    // The same for the bytes of a body that have arrived so far, which may still be small.
+    [[nodiscard]] bool try_hold_body(std::size_t bytes, std::size_t own_bytes = 0) {
+      if (bytes < kCountedBodyBytes || bytes <= small_bytes_) return true;
+      if (bytes > kSmallBodyBytesMax || bytes_ > 0) return try_hold(bytes, own_bytes);
+      MutexLock lock(budget_.mutex_);
+      const std::size_t others = budget_.report_.small_bytes - small_bytes_;
+      if (others > own_bytes && !budget_.fits(bytes, others)) {
+        budget_.report_.refusals++;
+        return false;
+      }
+      budget_.report_.small_bytes = others + bytes;
+      small_bytes_ = bytes;
       return true;
     }
 
@@ -79,8 +102,9 @@ class MemoryBudget {
 
     void release() {
       const std::uint64_t ticket = std::exchange(ticket_, 0);
-      if (bytes_ == 0 && ticket == 0) return;
+      if (bytes_ == 0 && small_bytes_ == 0 && ticket == 0) return;
       MutexLock lock(budget_.mutex_);
+      release_small();
       budget_.report_.bytes -= std::exchange(bytes_, 0);
       budget_.request_bytes_ -= std::exchange(request_bytes_, 0);
       budget_.running_.erase(ticket);
@@ -93,6 +117,9 @@ class MemoryBudget {
     void grow(std::size_t bytes) REQUIRES(budget_.mutex_) {
       budget_.report_.bytes += bytes - bytes_;
       bytes_ = bytes;
+    }
+    void release_small() REQUIRES(budget_.mutex_) {
+      budget_.report_.small_bytes -= std::exchange(small_bytes_, 0);
     }
     [[nodiscard]] bool may_proceed(std::size_t bytes) const REQUIRES(budget_.mutex_) {
       const bool is_earliest = *budget_.line_.begin() == ticket_ &&
@@ -123,13 +150,15 @@ class MemoryBudget {
     MemoryBudget& budget_;
     std::size_t bytes_ = 0;
     std::size_t request_bytes_ = 0;  // the part of them that try_hold() has added
+    std::size_t small_bytes_ = 0;    // of a small body, in place of them
     std::uint64_t ticket_ = 0;       // its place in the line, until release(); 0: none yet
   };
 
   struct Report {
-    std::size_t bytes = 0;       // of all shares
-    std::uint64_t refusals = 0;  // by try_hold()
-    std::uint64_t waits = 0;     // in wait_to_hold()
+    std::size_t bytes = 0;        // of all shares, apart from small bodies
+    std::uint64_t refusals = 0;   // by try_hold() and try_hold_body()
+    std::uint64_t waits = 0;      // in wait_to_hold()
+    std::size_t small_bytes = 0;  // of small bodies
   };
   [[nodiscard]] Report report() const EXCLUDES(mutex_) {
     MutexLock lock(mutex_);

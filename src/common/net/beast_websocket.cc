@@ -21,7 +21,7 @@ namespace beast = boost::beast;
 using ErrorCode = boost::system::error_code;
 
 constexpr std::size_t kMessagePieceBytes = 16 << 10;
-// A smaller message takes no share of the budget.
+// A smaller message takes no share of the budget while it is sent.
 constexpr std::size_t kUncountedMessageBytes = 64 << 10;
 // The steps for which ServerLimits has its timeouts.
 constexpr std::size_t kReceiveStepBytes = 4 << 10;
@@ -207,7 +207,7 @@ class BeastWebSocket final : public WebSocket, public std::enable_shared_from_th
     if (error || !is_receiving_) return end_input();
     if (!stream_.got_text()) return close(CloseCode::kNotText, "messages must be text");
     message_.append(piece_.data(), bytes);
-    if (message_.size() >= kUncountedMessageBytes && !receive_share_.try_hold(message_.size())) {
+    if (!receive_share_.try_hold_body(message_.size())) {
       return close(CloseCode::kTryAgain, "other requests have the memory (-request-memory)");
     }
     if (!stream_.is_message_done()) {

@@ -20,11 +20,11 @@ using Error = beast::http::error;
 
 namespace {
 
-// Smaller requests are not counted.
-constexpr std::size_t kUnchargedBytes = 64 * 1024;
-
 constexpr RequestReader::Refusal kHeadTooLarge{431, "Request Header Fields Too Large",
                                                "431 Request Header Fields Too Large"};
+constexpr RequestReader::Refusal kNoMemory{
+    503, "Service Unavailable",
+    "other requests have the memory that this one needs (-request-memory)\n"};
 
 std::string_view text_in(const beast::flat_buffer& buffer) {
   const asio::const_buffer bytes = buffer.data();
@@ -87,7 +87,10 @@ bool RequestReader::skip_empty_lines() {
 }
 
 asio::mutable_buffer RequestReader::room() {
-  return buffer_.prepare(has_head_ ? kReadBodyBytes : kReadBytes);
+  if (!has_head_) return buffer_.prepare(kReadBytes);
+  if (passes_on_) return buffer_.prepare(kReadBodyBytes);
+  // The budget does not count the buffer, so it grows only with the body, which is counted.
+  return buffer_.prepare(std::clamp(parser_->get().body().size(), kReadBytes, kReadBodyBytes));
 }
 
 void RequestReader::received(std::size_t bytes) {
@@ -157,11 +160,9 @@ RequestReader::Event RequestReader::next() {
       if (parser_->is_done() && passed_all_) return end_whole();
       if (parser_->is_done() || body.size() >= kReadBodyBytes) return Event::kPiece;
     } else {
+      if (!charge()) return refuse(kNoMemory);
       if (parser_->is_done()) return end_whole();
       if (body.size() > limits_.body_bytes_max) return refuse(kTooLarge);
-      if (!charge()) {
-        return refuse({503, "Service Unavailable", "too many bytes are being received\n"});
-      }
     }
     // The parser leaves bytes of a body only if a chunk's header is incomplete, and does not limit
     // its size.
@@ -293,7 +294,7 @@ RequestReader::Event RequestReader::end_whole() {
 }
 
 RequestReader::Message RequestReader::take() {
-  if (buffer_.capacity() > kKeptBufferBytes && !has_more()) buffer_ = {};
+  if (buffer_.capacity() > kReadBytes && !has_more()) buffer_ = {};
   return parser_->release();
 }
 
@@ -306,13 +307,17 @@ Bytes RequestReader::take_rest() {
 void RequestReader::drop() {
   parser_.reset();
   buffer_.clear();
+  if (buffer_.capacity() > kReadBytes) buffer_ = {};
   has_head_ = false;
   give_back();
 }
 
 bool RequestReader::charge() {
-  const std::size_t size = parser_->get().body().size() + buffer_.size();
-  return size < kUnchargedBytes || share_.try_hold(size);
+  // Once the head is complete, the buffer may have later requests.
+  const std::size_t size =
+      has_head_ ? head_lines_.bytes() + parser_->get().body().size() : buffer_.size();
+  if (size < limits_.counted_bytes) return true;
+  return is_large() ? share_.try_hold(size) : share_.try_hold_body(size);
 }
 
 }  // namespace rqlite::net

@@ -22,6 +22,8 @@ struct ServerLimits {
   std::size_t header_lines_max = 1024;     // each takes more memory than its bytes
   std::size_t body_bytes_max = 256 << 20;  // of one request
   std::size_t large_bytes = 256 << 10;     // a larger body is not handled beside small ones
+  // A shorter request does not count towards the budget.
+  std::size_t counted_bytes = MemoryBudget::kCountedBodyBytes;
   // Includes upgraded connections until they are moved elsewhere. At the limit, a new connection
   // replaces one on its thread that waits for a request, so that unused connections keep no client
   // out: first those that have never sent one, then those without a login, and of each kind the one

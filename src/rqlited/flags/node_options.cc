@@ -223,6 +223,8 @@ port::Cluster::Options cluster_options(const Options& options, const OpenFiles& 
   cluster.port.thread_name = "peer";
   cluster.port.budget = &budget;
   cluster.port.limits.large_bytes = 2 << 20;  // more than a batch of queued writes
+  // Each node limits what it has in flight, and this node's clients must not crowd that out.
+  cluster.port.limits.counted_bytes = MemoryBudget::kSmallBodyBytesMax + 1;
   cluster.port.limits.connections_max = std::min(kPeerConnectionsMax, shares.peers);
   cluster.port.limits.idle_timeout = std::chrono::seconds(30);
   cluster.packs_snapshots = options.compress_snap_transport;

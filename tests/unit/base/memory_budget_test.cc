@@ -39,6 +39,46 @@ TEST(MemoryBudgetTest, ALoneShareMayExceedTheLimit) {
   EXPECT_EQ(budget.report().waits, 0u);
 }
 
+TEST(MemoryBudgetTest, SmallBodiesFitUpToTheirOwnLimit) {
+  MemoryBudget budget(100'000);
+  Share first(budget);
+  Share second(budget);
+  EXPECT_TRUE(first.try_hold_body(60'000));
+  EXPECT_TRUE(second.try_hold_body(10'000));
+  EXPECT_TRUE(second.try_hold_body(40'000));
+  EXPECT_FALSE(second.try_hold_body(40'001));
+  EXPECT_EQ(budget.report().refusals, 1U);
+  first.release();
+  EXPECT_EQ(budget.report().small_bytes, 40'000U);
+}
+
+TEST(MemoryBudgetTest, SmallBodiesAndLargeWorkDoNotShutEachOtherOut) {
+  MemoryBudget budget(100'000);
+  Share small(budget);
+  ASSERT_TRUE(small.try_hold_body(50'000));
+  Share large(budget);
+  EXPECT_TRUE(large.try_hold_body(1'000'000));
+  EXPECT_TRUE(Share(budget).try_hold_body(50'000));
+}
+
+TEST(MemoryBudgetTest, LoneSmallBodyMayExceedTheLimitAndATinyOneAlwaysFits) {
+  MemoryBudget budget(100);
+  Share lone(budget);
+  EXPECT_TRUE(lone.try_hold_body(50'000));
+  EXPECT_FALSE(Share(budget).try_hold_body(MemoryBudget::kCountedBodyBytes));
+  EXPECT_TRUE(Share(budget).try_hold_body(MemoryBudget::kCountedBodyBytes - 1));
+}
+
+TEST(MemoryBudgetTest, BodyThatGrowsLargeNoLongerCountsAsSmall) {
+  MemoryBudget budget(1'000'000);
+  Share body(budget);
+  ASSERT_TRUE(body.try_hold_body(MemoryBudget::kSmallBodyBytesMax));
+  EXPECT_EQ(budget.report().bytes, 0U);
+  ASSERT_TRUE(body.try_hold_body(300'000));
+  EXPECT_EQ(budget.report().bytes, 300'000U);
+  EXPECT_EQ(budget.report().small_bytes, 0U);
+}
+
 TEST(MemoryBudgetTest, AShareWaitsUntilAnotherIsReleased) {
   MemoryBudget budget(100);
   Share other(budget);

@@ -54,6 +54,15 @@ TEST_F(RequestMemoryTest, RequestMustFitIntoWhatTheProcessCanStillAllocate) {
   EXPECT_EQ(memory.admit(21 * kMega, 0, reply_).code(), Code::kFull);
 }
 
+TEST_F(RequestMemoryTest, SmallBodyIsHeldUntilTheResponse) {
+  MemoryBudget budget(250'000);
+  const RequestMemory memory({&budget, 100 * kMega});
+  ASSERT_TRUE(memory.admit_small_body(200'000, reply_).ok());
+  EXPECT_EQ(memory.admit_small_body(60'000, other_).code(), Code::kFull);
+  reply_->send(net::Response::bare(200));
+  EXPECT_EQ(budget.report().small_bytes, 0U);
+}
+
 command::RequestResult result_with_nulls(const std::string& column, std::uint64_t rows) {
   command::RequestResult result;
   command::StatementResult& statement = result.statements.emplace_back();

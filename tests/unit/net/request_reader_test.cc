@@ -169,21 +169,50 @@ TEST_F(RequestReaderTest, TrailerFieldsAreIgnored) {
   EXPECT_EQ(reader_->take().body(), "a");
 }
 
+std::string head_of_post(std::size_t body_bytes) {
+  return "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: " + std::to_string(body_bytes) + "\r\n\r\n";
+}
+
 TEST_F(RequestReaderTest, HeldBytesAreCountedUntilReleased) {
-  ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
+  const std::string head = head_of_post(290'000);
+  ASSERT_EQ(receive(head), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
-  EXPECT_EQ(receive(std::string(249'999, 'x'), 100'000), Event::kNeedsMore);
-  EXPECT_EQ(budget_.report().bytes, 249'999u);
-  ASSERT_EQ(receive("x"), Event::kWhole);
+  EXPECT_EQ(receive(std::string(100'000, 'x')), Event::kNeedsMore);
+  EXPECT_EQ(budget_.report().bytes, head.size() + 100'000);
+  ASSERT_EQ(receive(std::string(190'000, 'x')), Event::kWhole);
+  EXPECT_EQ(budget_.report().bytes, head.size() + 290'000);
   reader_->give_back();
   EXPECT_EQ(budget_.report().bytes, 0u);
 }
 
+TEST_F(RequestReaderTest, SmallRequestThatArrivesAtOnceIsCountedUntilReleased) {
+  const std::string request = head_of_post(10'000) + std::string(10'000, 'x');
+  ASSERT_EQ(receive(request), Event::kWhole);
+  EXPECT_EQ(budget_.report().small_bytes, request.size());
+  reader_->give_back();
+  EXPECT_EQ(budget_.report().small_bytes, 0u);
+}
+
+TEST_F(RequestReaderTest, TinyRequestIsNotCountedWithThoseBehindIt) {
+  std::string requests;
+  for (int i = 0; i < 10; i++) requests += head_of_post(1000) + std::string(1000, 'x');
+  ASSERT_EQ(receive(requests), Event::kWhole);
+  EXPECT_EQ(budget_.report().small_bytes, 0u);
+}
+
+TEST_F(RequestReaderTest, BufferGrowsWithTheBodyAndNotWithItsAnnouncedSize) {
+  ASSERT_EQ(receive(head_of_post(250'000)), Event::kHead);
+  ASSERT_TRUE(reader_->keep_body());
+  EXPECT_EQ(reader_->room().size(), kReadBytes);
+  EXPECT_EQ(receive(std::string(100'000, 'x')), Event::kNeedsMore);
+  EXPECT_EQ(reader_->room().size(), 100'000u);
+}
+
 TEST_F(RequestReaderTest, DestructorReleasesHeldBytes) {
-  ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
+  ASSERT_EQ(receive(head_of_post(290'000)), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
   EXPECT_EQ(receive(std::string(200'000, 'x')), Event::kNeedsMore);
-  EXPECT_EQ(budget_.report().bytes, 200'000u);
+  EXPECT_GT(budget_.report().bytes, 200'000u);
   reader_.reset();
   EXPECT_EQ(budget_.report().bytes, 0u);
 }
@@ -191,11 +220,25 @@ TEST_F(RequestReaderTest, DestructorReleasesHeldBytes) {
 TEST_F(RequestReaderTest, TooMuchOfAllRequestsTogetherIsRefused) {
   MemoryBudget::Share others(budget_);
   others.hold(400'000);
-  ASSERT_EQ(receive("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 250000\r\n\r\n"), Event::kHead);
+  ASSERT_EQ(receive(head_of_post(290'000)), Event::kHead);
   ASSERT_TRUE(reader_->keep_body());
-  EXPECT_EQ(receive(std::string(200'000, 'x')), Event::kRefused);
+  EXPECT_EQ(receive(std::string(100'000, 'x')), Event::kRefused);
   EXPECT_EQ(reader_->refusal().status, 503);
+  reader_->drop();
   EXPECT_EQ(budget_.report().bytes, 400'000u);
+}
+
+TEST_F(RequestReaderTest, SmallRequestIsRefusedBesideTooManyOthersUnlessItsPortDoesNotCountIt) {
+  MemoryBudget::Share first(budget_);
+  MemoryBudget::Share second(budget_);
+  ASSERT_TRUE(first.try_hold_body(250'000) && second.try_hold_body(250'000));
+  const std::string request = head_of_post(10'000) + std::string(10'000, 'x');
+  EXPECT_EQ(receive(request), Event::kRefused);
+  EXPECT_EQ(reader_->refusal().status, 503);
+
+  limits_.counted_bytes = 20'000;
+  reader_->begin();
+  EXPECT_EQ(receive(request), Event::kWhole);
 }
 
 TEST_F(RequestReaderTest, ABodyThatIsAnnouncedTooLargeIsRefusedUnlessItIsPassedOn) {

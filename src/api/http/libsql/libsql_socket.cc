@@ -165,6 +165,7 @@ class SocketServer final : public hrana::SocketSession::Server,
     std::shared_ptr<net::Reply> reply = std::make_shared<MessageReply>(handshake_);
     if (bytes >= RequestCost::kSmallBytes)
       RETURN_IF_ERROR(node_.memory().admit(cost().of(request.body), 0, reply));
+    RETURN_IF_ERROR(node_.memory().admit_small_body(bytes, reply));
     Result<hrana::Message> message = hrana::parse_message(request.body);
     if (!message.ok()) return message.error();
     if (message->type == hrana::Message::Type::kRequest ||
