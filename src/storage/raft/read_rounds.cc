@@ -7,18 +7,21 @@ namespace rqlite::raft {
 void ReadRounds::ask(Core& core) {
   if (fresh_.empty()) return;
   rounds_.push_back({++last_number_, std::exchange(fresh_, {})});
+  request(core);
+}
+
+void ReadRounds::request(Core& core) const {
   Bytes context;
   append_number(context, last_number_);
   core.read_index(context);
 }
 
 void ReadRounds::ask_again(Core& core) {
-  // A later confirmation covers all earlier reads, so one new round is enough for all of them.
-  for (Round& round : rounds_) {
-    for (std::unique_ptr<Read>& read : round.reads) fresh_.push_back(std::move(read));
-  }
-  rounds_.clear();
-  ask(core);
+  // A later confirmation covers all earlier reads, so one new request is enough for all of them.
+  // They stay in their rounds, because the answer to an earlier request may only be slow.
+  if (!fresh_.empty() || rounds_.empty()) return ask(core);
+  last_number_++;
+  request(core);
 }
 
 void ReadRounds::confirmed(BytesView context, Index index) {
@@ -41,6 +44,7 @@ void ReadRounds::fail_late(const Status& why) {
   };
   take_from(fresh_);
   for (Round& round : rounds_) take_from(round.reads);
+  std::erase_if(rounds_, [](const Round& round) { return round.reads.empty(); });
   for (const std::unique_ptr<Read>& read : late) read->failed(why);
 }
 

@@ -47,6 +47,10 @@ class ReadRounds {
     std::uint64_t number;
     std::vector<std::unique_ptr<Read>> reads;
   };
+
+  // Asks the core to confirm all rounds up to `last_number_`.
+  void request(Core& core) const;
+
   std::uint64_t last_number_ = 0;
   std::vector<std::unique_ptr<Read>> fresh_;
   std::deque<Round> rounds_;  // requested, by number

@@ -94,6 +94,16 @@ TEST_F(ReadRoundsTest, RepeatedRoundAnswersEachReadOnce) {
   EXPECT_EQ(late->index, Index(6));
 }
 
+TEST_F(ReadRoundsTest, SlowAnswerCountsAfterTheRequestWasRepeated) {
+  const auto waiting = add();
+  rounds_.ask(*core);
+  rounds_.ask_again(*core);
+  rounds_.ask_again(*core);
+  confirm(1, 5);
+  EXPECT_EQ(waiting->codes, Codes{Code::kOk});
+  EXPECT_TRUE(rounds_.empty());
+}
+
 TEST_F(ReadRoundsTest, ForeignAnswersAreIgnored) {
   const auto waiting = add();
   rounds_.ask(*core);
