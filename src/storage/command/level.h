@@ -138,7 +138,8 @@ constexpr bool keeps_unchanged_schema(std::uint32_t level) { return level >= kEi
 // Level 9.
 inline constexpr std::uint32_t kNinthLevel = 9;
 
-// A new idempotency key displaces the oldest key of the user who has the most.
+// An idempotency key that is no longer among the newest is spared, unless its user has the most of
+// the spared keys (dedup/request_keys.h).
 constexpr bool shares_keys_among_users(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that

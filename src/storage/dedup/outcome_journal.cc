@@ -32,6 +32,7 @@ struct OutcomeField {
     kSender = 9,
     kKeyUse = 10,  // absent: kFirst
     kQueueOf = 11,
+    kSparing = 12,  // from level 9 on; absent: kNever
   };
 };
 
@@ -74,6 +75,8 @@ OutcomeRecord make_record(const KeptOutcome& outcome) {
     writer.add_fixed64(OutcomeField::kFingerprintHigh, outcome.fingerprint.high);
     if (outcome.index != raft::Index())
       writer.add_uint64(OutcomeField::kIndex, outcome.index.value());
+    if (outcome.sparing != KeptOutcome::Sparing::kNever)
+      writer.add_uint32(OutcomeField::kSparing, static_cast<std::uint32_t>(outcome.sparing));
   }
   writer.add_bytes(OutcomeField::kResult, outcome.result.data(), outcome.result.size());
   bytes.shrink_to_fit();
@@ -105,6 +108,12 @@ std::optional<KeptOutcome> read_record(BytesView bytes) {
         outcome.key_use = static_cast<KeyUse>(use);
         return true;
       }
+      case varint(OutcomeField::kSparing): {
+        const std::uint32_t sparing = reader.get_uint32();
+        if (sparing > static_cast<std::uint32_t>(KeptOutcome::Sparing::kNow)) return false;
+        outcome.sparing = static_cast<KeptOutcome::Sparing>(sparing);
+        return true;
+      }
       case text(OutcomeField::kKey):
         outcome.key = protobuf::view_of(reader);
         return true;
@@ -129,6 +138,25 @@ std::optional<KeptOutcome> read_record(BytesView bytes) {
   return outcome;
 }
 
+Bytes frames_of(const std::vector<OutcomeRecord>& records) {
+  Bytes frames;
+  for (const OutcomeRecord& each : records) {
+    append_number(frames, static_cast<std::uint32_t>(each->size()));
+    frames += *each;
+  }
+  return frames;
+}
+
+bool read_frames(BytesView frames, const std::function<bool(BytesView)>& take) {
+  while (!frames.empty()) {
+    if (frames.size() < 4) return false;
+    const auto length = load_number<std::uint32_t>(frames.data());
+    if (length > frames.size() - 4 || !take(frames.substr(4, length))) return false;
+    frames.remove_prefix(std::size_t{4} + length);
+  }
+  return true;
+}
+
 Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max, bool keeps_runs) {
   Bytes encoded = command::encode_result(result, /*local_errors=*/false);
   if (encoded.size() <= bytes_max) return encoded;
@@ -150,15 +178,6 @@ Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max, b
 namespace {
 
 constexpr std::string_view kPrefix = "outcomes-";
-
-Bytes frames_of(const std::vector<OutcomeRecord>& records) {
-  Bytes frames;
-  for (const OutcomeRecord& each : records) {
-    append_number(frames, static_cast<std::uint32_t>(each->size()));
-    frames += *each;
-  }
-  return frames;
-}
 
 }  // namespace
 
@@ -207,14 +226,10 @@ std::string OutcomeJournal::file_of(const std::string& directory, const Extent& 
 
 bool OutcomeJournal::read_records(BytesView bytes, const Extent& extent, const Sink& sink) {
   if (bytes.size() != extent.bytes || Checksum().add(bytes) != extent.checksum) return false;
-  while (!bytes.empty()) {
-    if (bytes.size() < 4) return false;
-    const auto length = load_number<std::uint32_t>(bytes.data());
-    if (length > bytes.size() - 4) return false;
-    sink(std::make_shared<const Bytes>(bytes.substr(4, length)));
-    bytes.remove_prefix(4 + length);
-  }
-  return true;
+  return read_frames(bytes, [&sink](BytesView record) {
+    sink(std::make_shared<const Bytes>(record));
+    return true;
+  });
 }
 
 Status OutcomeJournal::read(const Extent& extent, const Sink& sink) {

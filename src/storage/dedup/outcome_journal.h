@@ -41,6 +41,13 @@ struct KeptOutcome {
   // Of a key:
   BytesView key;
   Fingerprint fingerprint;
+  // What happens to the key once it is no longer among the newest (request_keys.h).
+  enum class Sparing : std::uint8_t {
+    kNever,  // it is from below level 9, and is dropped then
+    kLater,
+    kNow,  // it was no longer among the newest when this record was written
+  };
+  Sparing sparing = Sparing::kNever;
 
   BytesView result;  // as encoded by command::encode_result()
 };
@@ -52,6 +59,12 @@ using OutcomeRecord = std::shared_ptr<const Bytes>;
 OutcomeRecord make_record(const KeptOutcome& outcome);
 // Returns nullopt if `bytes` is not a record. The outcome is valid as long as the bytes.
 std::optional<KeptOutcome> read_record(BytesView bytes);
+
+// A sequence of records, each preceded by its length (4 bytes, little-endian).
+Bytes frames_of(const std::vector<OutcomeRecord>& records);
+// Passes each record in `frames` to `take`. Returns false if `take` does, or the last one is cut
+// off.
+bool read_frames(BytesView frames, const std::function<bool(BytesView)>& take);
 
 // The part of `result` to keep: all of it or, if larger than `bytes_max`, only the error, and with
 // `keeps_runs` which statements failed.
@@ -65,8 +78,7 @@ Bytes kept_result(const command::RequestResult& result, std::size_t bytes_max,
 // When most of the file is no longer needed, a new file replaces it. The old one is deleted once a
 // complete snapshot names the new one.
 //
-// Layout: a sequence of records, each preceded by its length (4 bytes, little-endian). Not
-// thread-safe.
+// Layout: that of frames_of(). Not thread-safe.
 class OutcomeJournal {
  public:
   // The part of the journal that counts, as stored in the snapshot record.

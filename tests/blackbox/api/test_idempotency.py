@@ -346,11 +346,11 @@ def test_replay_is_marked_on_every_member(trio):
 
 @pytest.mark.slow
 @pytest.mark.heavy
-def test_newest_100000_keys_are_remembered(start_queue):
+def test_newest_120000_keys_of_one_user_are_remembered(start_queue):
     node = start_queue()
     body = [[INSERT, "a"]]
     replies = pipeline(node, [("/db/execute?queue", body, {"Idempotency-Key": f"key-{n}"})
-                              for n in range(100_000)])
+                              for n in range(120_000)])
     assert {reply.status for reply in replies} == {200}
     node.client.queue("[]", "wait")
 
@@ -359,7 +359,7 @@ def test_newest_100000_keys_are_remembered(start_queue):
         assert reply.status == 200
         return is_replay(reply)
 
-    assert all(is_known(f"key-{n}") for n in (0, 1, 50_000, 99_999))
+    assert all(is_known(f"key-{n}") for n in (0, 1, 50_000, 119_999))
     assert not is_known("one-more")
     node.client.send("POST", "/snapshot")
     node.kill()
@@ -368,29 +368,29 @@ def test_newest_100000_keys_are_remembered(start_queue):
     assert not is_known("key-0")  # from now on it is the newest, and key-1 is forgotten
     assert is_known("key-0")
     assert not is_known("key-1")
-    assert node.client.value("SELECT count(*) FROM log") == 100_003
+    assert node.client.value("SELECT count(*) FROM log") == 120_003
 
 
 @pytest.mark.slow
 def test_newest_keys_with_long_results_are_remembered(start_queue):
     node = start_queue()
     body = ["INSERT INTO log(line) VALUES('a') RETURNING printf('%.*c', 1000000, 'x')"]
-    for n in range(80):
+    for n in range(100):
         node.client.keyed(f"key-{n}", body, "queue")
     node.client.queue("[]", "wait")
 
     def check():
         assert is_replay(node.client.keyed("key-20", body))
-        long = node.client.keyed("key-79", body)
+        long = node.client.keyed("key-99", body)
         assert is_replay(long) and long.results[0]["values"] == [["x" * 1_000_000]]
 
     check()
     node.kill()
     node.start()
     check()
-    # 64 MiB.
+    # 64 MiB, and 16 MiB of spared keys.
     assert not is_replay(node.client.keyed("key-10", body))
-    assert len(lines(node.client)) == 81
+    assert len(lines(node.client)) == 101
 
 
 @WAYS
