@@ -13,7 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     CHECK(object->name() == text && object->after < object->last);
   }
   if (const auto base = archive::BaseContent::decode(text); base.ok()) {
-    CHECK(archive::BaseContent::decode(base->encode())->start == base->start);
+    CHECK(archive::BaseContent::decode(*base->encode())->start == base->start);
   }
   (void)archive::WritesContent::decode(text);
   return 0;

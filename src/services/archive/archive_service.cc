@@ -141,8 +141,9 @@ void ArchiveService::publish() {
   report_.backup_reason = std::move(reason);
 }
 
-void ArchiveService::on_copy(std::uint64_t index, const execution::SessionState& session) {
-  copy_ = {index, unix_milliseconds_of(clock_.wall_now()), session};
+void ArchiveService::on_copy(std::uint64_t index, const execution::SessionState& session,
+                             Bytes keys) {
+  copy_ = {index, unix_milliseconds_of(clock_.wall_now()), session, std::move(keys)};
   apply_time_at_copy_ = deps_.apply_time();
 }
 
@@ -197,6 +198,7 @@ Result<bool> ArchiveService::is_related(backup::Storage& storage, const std::str
 }
 
 void ArchiveService::after_backup() {
+  Bytes().swap(copy_.keys);  // frees megabytes until the next backup
   MutexLock lock(archiver_mutex_);
   archiver_.on_backup(base_of_copy_, apply_time_at_copy_);
   publish();

@@ -56,8 +56,8 @@ class ArchiveService final : public backup::Archive {
   };
   [[nodiscard]] Report report() const EXCLUDES(mutex_);
 
-  // The next backup has this state.
-  void on_copy(std::uint64_t index, const execution::SessionState& session);
+  // The next backup has this state. `keys`: as in BaseContent.
+  void on_copy(std::uint64_t index, const execution::SessionState& session, Bytes keys);
 
   // backup::Archive
   bool wants_backup() override;

@@ -109,7 +109,9 @@ Result<Object> Archiver::add_base(const BackupState& state, const std::string& b
     RETURN_IF_ERROR(put_link(deps_.bucket, {base.stamp, cluster_, continued->cluster,
                                             continued->index, unchanged_until_}));
   }
-  RETURN_IF_ERROR(put(base, BaseContent{backup, sha256, start}.encode()));
+  const Result<Bytes> content = BaseContent{backup, sha256, start, state.keys}.encode();
+  if (!content.ok()) return content.error();
+  RETURN_IF_ERROR(put(base, *content));
   return base;
 }
 

@@ -24,6 +24,7 @@ struct BackupState {
   std::uint64_t index = 0;
   std::int64_t unix_milliseconds = 0;  // just after the copy began
   execution::SessionState session = {};
+  Bytes keys = {};  // as in BaseContent
 };
 
 // Continues the archive from the leader's history, and decides when it needs a new backup.

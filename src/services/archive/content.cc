@@ -7,6 +7,7 @@
 #include "common/age/signature.h"
 #include "common/age/stream.h"
 #include "common/base/base64.h"
+#include "common/base/gzip.h"
 #include "common/base/json_text.h"
 #include "common/json/config.h"
 #include "services/backup/packing.h"
@@ -22,13 +23,40 @@ Result<history::Base> take_start(BytesView& bytes) {
   return history::decode_base(*block);
 }
 
+Result<Bytes> packed(BytesView plain, bool compress,
+                     const std::vector<age::Recipient>& recipients) {
+  Bytes stored;
+  backup::Packer packer(compress, stored);
+  RETURN_IF_ERROR(packer.begin(recipients));
+  RETURN_IF_ERROR(packer.add(plain));
+  RETURN_IF_ERROR(packer.finish().status());
+  return stored;
+}
+
+Status read_base_keys(const ConfigObject& base, Bytes& keys) {
+  std::string text;
+  RETURN_IF_ERROR(base.read("keys", text));
+  if (text.empty()) return {};
+  const std::optional<Bytes> compressed = decode_base64(text);
+  if (!compressed) return invalid("the idempotency keys are malformed");
+  return gunzip(*compressed, [&keys](BytesView piece) {
+    keys += piece;
+    return Status();
+  });
+}
+
 }  // namespace
 
-Bytes BaseContent::encode() const {
+Result<Bytes> BaseContent::encode() const {
   JsonMembers members;
   members.add("backup", backup);
   members.add("sha256", sha256);
   members.add("start", encode_base64(history::encode_base(start)));
+  if (!keys.empty()) {
+    const Result<Bytes> compressed = packed(keys, /*compress=*/true, {});
+    if (!compressed.ok()) return compressed;
+    members.add("keys", encode_base64(*compressed));
+  }
   return members.to_json();
 }
 
@@ -45,6 +73,7 @@ Result<BaseContent> BaseContent::decode(BytesView json) {
   Result<history::Base> first = take_start(rest);
   if (!first.ok()) return first.error();
   content.start = std::move(*first);
+  RETURN_IF_ERROR(read_base_keys(*object, content.keys));
   return content;
 }
 
@@ -78,12 +107,7 @@ std::optional<std::int64_t> WritesContent::last_change(BytesView bytes) {
 }
 
 Result<Bytes> encrypted(BytesView plain, const std::vector<age::Recipient>& recipients) {
-  Bytes stored;
-  backup::Packer packer(false, stored);
-  RETURN_IF_ERROR(packer.begin(recipients));
-  RETURN_IF_ERROR(packer.add(plain));
-  RETURN_IF_ERROR(packer.finish().status());
-  return stored;
+  return packed(plain, /*compress=*/false, recipients);
 }
 
 // Not with backup::Unpacker: a block's checksum may look like the beginning of a gzip file.

@@ -16,13 +16,18 @@ namespace rqlite::archive {
 
 // What objects contain. A load or a gap has only a line of text for operators.
 
-// A base: {"backup": "<name>", "sha256": "<of the database file>", "start": "<block, in base64>"}
+// A base: {"backup": "<name>", "sha256": "<of the database file>", "start": "<block, in base64>",
+//          "keys": "<gzip, in base64>"}
+//
+// "keys" is absent if there are none, and in a base of 0.8.0 or earlier. Those releases ignore it.
 struct BaseContent {
   std::string backup;
   std::string sha256;
   history::Base start;
+  // The idempotency keys of the backup's state (dedup/packed_keys.h).
+  Bytes keys = {};
 
-  [[nodiscard]] Bytes encode() const;
+  [[nodiscard]] Result<Bytes> encode() const;
   static Result<BaseContent> decode(BytesView json);
 };
 

@@ -30,14 +30,13 @@ Result<std::string> sha256_of_file(const ReplayTarget& target, history::Progress
 }
 
 // Also checks that it describes the target's file.
-Result<history::Base> read_base(const Reader& reader, const Plan& plan,
-                                const ReplayTarget& target) {
+Result<BaseContent> read_base(const Reader& reader, const Plan& plan, const ReplayTarget& target) {
   const std::string name = reader.bucket().path_of(*plan.base);
-  const Result<BaseContent> content = read_base_content(reader, plan);
+  Result<BaseContent> content = read_base_content(reader, plan);
   if (!content.ok()) return content.error();
   const Result<std::string> sha256 = sha256_of_file(target, reader.progress);
   if (!sha256.ok()) return sha256.error();
-  if (*sha256 == content->sha256) return content->start;
+  if (*sha256 == content->sha256) return content;
   return invalid(fmt::format("{} is truncated or altered: its checksum is not the one in {}",
                              plan.backup, name));
 }
@@ -47,14 +46,16 @@ Status check_free_space(const ReplayTarget& target) {
   return {Code::kDiskFull, "there is no disk space to replay the archived writes"};
 }
 
-Result<Replayed> replay_on(const history::Base& base, const Reader& reader, const Plan& plan,
+Result<Replayed> replay_on(const BaseContent& content, const Reader& reader, const Plan& plan,
                            const ReplayTarget& target) {
+  const history::Base& base = content.start;
   const auto opened = history::Replayer::open(
       target.path, base,
       target.options.inexact ? target.options
                              : target.options.without_added_extensions(base.engine));
   if (!opened.ok()) return opened.error();
   history::Replayer& replayer = **opened;
+  if (target.options.keeps_keys) RETURN_IF_ERROR(replayer.begin_with_keys(content.keys));
   const history::Point until = plan.goal.point.value_or(history::Replayer::kNoEnd);
   Replayed done{.last = {base.index}, .unix_milliseconds = base.unix_milliseconds};
   history::Engine recorded_by = base.engine;
@@ -81,6 +82,7 @@ Result<Replayed> replay_on(const history::Base& base, const Reader& reader, cons
   RETURN_IF_ERROR(read);
   RETURN_IF_ERROR(replayer.finish(reader.progress));
   done.writes = replayer.writes();
+  done.keys = replayer.packed_keys();
   return done;
 }
 
@@ -94,7 +96,7 @@ std::string Replayed::text(const Plan& plan) const {
 
 Result<Replayed> replay(const Reader& reader, const Plan& plan, const ReplayTarget& target) {
   RETURN_IF_ERROR(remove_side_files(target));  // of a process that was killed
-  const Result<history::Base> base = read_base(reader, plan, target);
+  const Result<BaseContent> base = read_base(reader, plan, target);
   if (!base.ok()) return base.error();
   Result<Replayed> done = replay_on(*base, reader, plan, target);
   RETURN_IF_ERROR(remove_side_files(target));

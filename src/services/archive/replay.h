@@ -26,6 +26,9 @@ struct Replayed {
   std::uint64_t writes = 0;
   history::WriteId last;  // these two of the base if there were no writes
   std::int64_t unix_milliseconds = 0;
+  // With Replayer::Options::keeps_keys: the idempotency keys of the restored state, as in
+  // BaseContent.
+  Bytes keys = {};
 
   // For users: "20261226100000_db.gz and 12 writes: restored up to write 90412, <time>".
   [[nodiscard]] std::string text(const Plan& plan) const;

@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "storage/command/release.h"
+#include "storage/dedup/packed_keys.h"
 
 namespace rqlite::history {
 namespace {
@@ -67,10 +68,18 @@ Result<std::unique_ptr<Replayer>> Replayer::open(const std::string& path, const 
   if (!page_bytes.ok()) return page_bytes.error();
   made->page_bytes_ = *page_bytes;
   made->groups_ = std::make_unique<execution::GroupApply>(
-      *made->writer_, made->no_sessions_,
-      execution::GroupApply::Options{.purpose = execution::Purpose::kHistory});
+      *made->writer_, made->sessions_,
+      execution::GroupApply::Options{.purpose = execution::Purpose::kHistory,
+                                     .keeps_keys = made->options_.keeps_keys});
   return made;
 }
+
+Status Replayer::begin_with_keys(BytesView packed) {
+  if (sessions_.replace_keys(packed, {})) return {};
+  return invalid("the idempotency keys of the backup are malformed");
+}
+
+Bytes Replayer::packed_keys() { return dedup::pack_keys(sessions_.keys().records()); }
 
 void Replayer::set_recorded_by(const Engine& engine) {
   can_replay_ = options_.engine.can_replay(engine);

@@ -33,6 +33,8 @@ class Replayer {
     Engine engine = {};  // of this process
     // Goes on in both cases of kInvalid, and logs the first writes whose effect differs.
     bool inexact = false;
+    // Collects the idempotency keys of the writes, for packed_keys().
+    bool keeps_keys = false;
 
     // An extension that `recorded` lacks could replace a function that its writes have used.
     [[nodiscard]] Options without_added_extensions(const Engine& recorded) const;
@@ -40,6 +42,11 @@ class Replayer {
 
   static Result<std::unique_ptr<Replayer>> open(const std::string& path, const Base& base,
                                                 Options options);
+
+  // Sets the idempotency keys that the base had (dedup/packed_keys.h). Call it before add().
+  Status begin_with_keys(BytesView packed);
+  // Those keys, and the keys of the writes that have run.
+  [[nodiscard]] Bytes packed_keys();
 
   // Call if the entries from here on were recorded by another engine than that of the base.
   void set_recorded_by(const Engine& engine);
@@ -79,7 +86,7 @@ class Replayer {
   sqlite::EntryVfs checkpoint_vfs_;
   std::unique_ptr<sqlite::Connection> checkpointer_;
   std::unique_ptr<execution::Writer> writer_;
-  dedup::ClientSessions no_sessions_;
+  dedup::ClientSessions sessions_;  // has only keys
   std::unique_ptr<execution::GroupApply> groups_;
 
   // Added, and not run yet.

@@ -34,6 +34,13 @@ constexpr auto kOutcomeComesWithin = 1s;
 
 constexpr const char* kDownloadFailed = "failed to download auto-restore file";
 
+// The idempotency keys beside the downloaded backup at `path`.
+Result<Bytes> read_restored_keys(FileSystem& files, const std::string& path) {
+  const Result<bool> exists = files.exists(keys_path(path));
+  if (!exists.ok()) return exists.error();
+  return *exists ? files.read_file(keys_path(path)) : Bytes();
+}
+
 }  // namespace
 
 AutoRestore::AutoRestore(const Context& context)
@@ -245,6 +252,8 @@ void AutoRestore::look_after_load(replica::Store& store) {
 void AutoRestore::begin_load(replica::Store& store) {
   remember_origin();
   FileSystem& files = context_.files;
+  Result<Bytes> keys = read_restored_keys(files, file());
+  if (!keys.ok()) return loaded(store, keys.error());
   const std::string path = store.directory().scratch_path();
   // The load takes away its file, even if it fails. Where a file cannot have two names, this node
   // must then download the backup again.
@@ -260,11 +269,13 @@ void AutoRestore::begin_load(replica::Store& store) {
   // exactly what a member had, and scrubs check those there.
   const auto depth = is_verified_ ? sqlite::CheckDepth::kPages : sqlite::CheckDepth::kIndexes;
   const Result<Bytes> origin = files.read_file(origins_path(file()));
-  store.database().on_reader([&store, path, depth, origin, tell = load_->taker()](
-                                 const Result<execution::ReaderPool::Reader>& reader) {
-    if (!reader.ok()) return tell(reader.error());
-    store.directory().restore(path, depth, origin.ok() ? *origin : "", replica::on_done(tell));
-  });
+  store.database().on_reader(
+      [&store, path, depth, origin, keys = std::move(*keys),
+       tell = load_->taker()](const Result<execution::ReaderPool::Reader>& reader) {
+        if (!reader.ok()) return tell(reader.error());
+        store.directory().restore(path, depth, origin.ok() ? *origin : "", keys,
+                                  replica::on_done(tell));
+      });
 }
 
 void AutoRestore::loaded(replica::Store& store, const Status& status) {

@@ -85,9 +85,12 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
       std::move(owner),
       backup::read_versions(context_.files, store.paths().recovered_from()),
       context_.database};
-  const auto on_copy = [this](const snapshot::SnapshotRecord& record) {
-    if (archive_) archive_->on_copy(record.index.value(), record.state.session);
-  };
+  StoreCopy::OnCopy on_copy;
+  if (archive_) {
+    on_copy = [this](const snapshot::SnapshotRecord& record, Bytes keys) {
+      archive_->on_copy(record.index.value(), record.state.session, std::move(keys));
+    };
+  }
   pause_ = std::make_shared<Pause>(clock_);
   auto started = std::make_shared<backup::BackupService>(
       *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), dependencies);

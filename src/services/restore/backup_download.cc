@@ -51,6 +51,7 @@ Status BackupDownload::run(const TakeOver& take_over) {
     return usable.with_context("failed to create storage client");
   }
   RETURN_IF_ERROR(files.make_directories(parent_directory(path_)));
+  RETURN_IF_ERROR(files.remove(keys_path(path_)));  // of an earlier attempt
   const std::string part = path_ + ".part";
   const auto identities = [&] {
     has_found_data_ = true;
@@ -127,9 +128,11 @@ Status BackupDownload::replay(const archive::Reader& reader, const archive::Plan
   const Result<history::Engine> engine =
       history::Engine::of(context_.release, connection, context_.files);
   if (!engine.ok()) return engine.error();
-  const Result<archive::Replayed> done =
-      archive::replay(reader, plan, {context_.files, path, {connection, *engine, config_.inexact}});
+  const Result<archive::Replayed> done = archive::replay(
+      reader, plan,
+      {context_.files, path, {connection, *engine, config_.inexact, /*keeps_keys=*/true}});
   if (!done.ok()) return done.error();
+  RETURN_IF_ERROR(context_.files.replace_file(keys_path(path_), done->keys));
   is_verified_ = true;
   log("downloader", "{}", done->text(plan));
   // A restart takes the file as it finds it.

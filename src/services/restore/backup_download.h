@@ -21,6 +21,8 @@ namespace rqlite::restore {
 
 // Where the backup::Origin is noted, beside the downloaded one.
 inline std::string origins_path(const std::string& path) { return path + ".origins"; }
+// Likewise for the idempotency keys of the restored state. Only a replay makes this file.
+inline std::string keys_path(const std::string& path) { return path + ".keys"; }
 
 // Downloads a backup and replays the writes that are archived after it, on a thread of its own.
 class BackupDownload {

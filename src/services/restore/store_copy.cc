@@ -3,10 +3,13 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "common/base/file_system.h"
 #include "common/base/pause.h"
 #include "common/base/thread.h"
+#include "storage/dedup/packed_keys.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/store.h"
 #include "storage/replica/store_options.h"
@@ -77,12 +80,24 @@ Status StoreCopy::check_copy(const std::string& path) {
 }
 
 Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
-  const Awaited<Result<std::unique_ptr<snapshot::FrozenMain>>> frozen(pause_);
-  store_.directory().freeze(kFreezePatience, snapshot::MainFileReader::kBackup, frozen.taker());
-  const Result<std::unique_ptr<snapshot::FrozenMain>> main =
-      frozen.wait_until(TimePoint::max()).value_or(stopping());
-  if (main.ok() && on_copy_) on_copy_((*main)->record());
-  return main.ok() ? read_all(**main, take) : main.error();
+  struct Frozen {
+    std::unique_ptr<snapshot::FrozenMain> main;
+    std::vector<dedup::OutcomeRecord> keys;
+  };
+  const Awaited<Result<Frozen>> awaited(pause_);
+  store_.directory().freeze(
+      kFreezePatience, snapshot::MainFileReader::kBackup,
+      [done = awaited.taker(), &store = store_,
+       wants_keys = on_copy_ != nullptr](Result<std::unique_ptr<snapshot::FrozenMain>> main) {
+        if (!main.ok()) return done(main.error());
+        Frozen frozen{std::move(*main), {}};
+        if (wants_keys) frozen.keys = store.database().key_records();
+        done(std::move(frozen));
+      });
+  Result<Frozen> frozen = awaited.wait_until(TimePoint::max()).value_or(stopping());
+  if (!frozen.ok()) return frozen.error();
+  if (on_copy_) on_copy_(frozen->main->record(), dedup::pack_keys(std::move(frozen->keys)));
+  return read_all(*frozen->main, take);
 }
 
 Status StoreCopy::copy_vacuumed(const backup::OnPiece& take) {

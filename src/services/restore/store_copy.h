@@ -20,8 +20,9 @@ namespace rqlite::restore {
 // Copies of a store's database for automatic backups, while writes continue.
 class StoreCopy final : public backup::Database {
  public:
-  // Learns which state a copy without `vacuum` has, before its first piece is read.
-  using OnCopy = std::function<void(const snapshot::SnapshotRecord&)>;
+  // Learns which state a copy without `vacuum` has, and the idempotency keys of that state
+  // (dedup/packed_keys.h), before its first piece is read.
+  using OnCopy = std::function<void(const snapshot::SnapshotRecord&, Bytes keys)>;
   // `pause` ends the waits when the node stops. `store` must outlive *this.
   StoreCopy(replica::Store& store, std::shared_ptr<Pause> pause, OnCopy on_copy = {})
       : store_(store), pause_(std::move(pause)), on_copy_(std::move(on_copy)) {}

@@ -46,6 +46,7 @@ struct CommandField {
     kIsOpen = 32,
     kKeep = 33,
     kBackupOrigin = 34,
+    kBackupKeys = 35,
   };
 };
 
@@ -111,6 +112,9 @@ Bytes encode_command(const Replacement& replacement, const Header& header) {
   if (!replacement.origin.empty() && records_origin(header.level)) {
     writer.add_string(CommandField::kBackupOrigin, replacement.origin);
   }
+  if (!replacement.keys.empty() && restores_keys(header.level)) {
+    writer.add_bytes(CommandField::kBackupKeys, replacement.keys.data(), replacement.keys.size());
+  }
   return bytes;
 }
 
@@ -161,6 +165,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   bool is_awaited = false;
   std::optional<Replacement> replacement;
   std::string backup_origin;
+  BytesView backup_keys;
   Piece piece;
   bool is_piece = false;
   std::optional<LevelRaise> raise;
@@ -198,6 +203,9 @@ std::optional<Command> decode_command(BytesView bytes) {
           break;
         case text(CommandField::kBackupOrigin):
           backup_origin = reader.get_string();
+          break;
+        case text(CommandField::kBackupKeys):
+          backup_keys = protobuf::view_of(reader);
           break;
         case varint(CommandField::kOffset):
           piece.offset = reader.get_uint64();
@@ -295,7 +303,8 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (command.place) command.place = place;
   if (!command.place && place.epoch != 0)
     return std::nullopt;  // the member of the queue is missing
-  if ((is_awaited && !replacement) || (!backup_origin.empty() && !is_awaited)) return std::nullopt;
+  if (is_awaited ? !replacement : !backup_origin.empty() || !backup_keys.empty())
+    return std::nullopt;
   if (command.origin && (command.place || command.requests.size() != 1)) return std::nullopt;
   if (command.header.is_open && command.requests.size() != 1) return std::nullopt;
   const int tasks = int{replacement.has_value()} + int{is_piece} + int{raise.has_value()} +
@@ -304,7 +313,8 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (tasks > 1 || command.place || command.origin || !command.requests.empty()) {
     return std::nullopt;
   }
-  if (replacement) command.task = Replacement{file, replacement->bytes, is_awaited, backup_origin};
+  if (replacement)
+    command.task = Replacement{file, replacement->bytes, is_awaited, backup_origin, backup_keys};
   if (is_piece) command.task = Piece{file, piece.offset, piece.bytes};
   if (raise) command.task = *std::move(raise);
   if (scrub) command.task = *scrub;

@@ -74,6 +74,8 @@ struct Replacement {
   bool is_awaited = false;
   // Where such a backup came from, for the automatic backups. Needs level 6.
   std::string origin = {};
+  // The idempotency keys of such a backup (dedup/packed_keys.h). Below level 9, they are left out.
+  BytesView keys = {};
 };
 
 // A piece of a file that is to replace the database. The first piece is at offset 0, and each later
@@ -142,6 +144,7 @@ struct ScrubStep {
 //  32 bool    is_open, if true; with one request
 //  33 uint64  index of the open entry that this one keeps
 //  34 string  where the awaited backup came from; with field 19, from level 6 on
+//  35 bytes   its idempotency keys; with field 19, from level 9 on
 //
 // Fields 6, 14, 16, 25 and 33 come without requests. A command with neither is a barrier that a
 // read can wait for; it changes nothing. Field numbers are never reused, because old logs contain

@@ -141,6 +141,8 @@ inline constexpr std::uint32_t kNinthLevel = 9;
 // An idempotency key that is no longer among the newest is spared, unless its user has the most of
 // the spared keys (dedup/request_keys.h).
 constexpr bool shares_keys_among_users(std::uint32_t level) { return level >= kNinthLevel; }
+// The backup that a new cluster begins with brings its idempotency keys (Replacement::keys).
+constexpr bool restores_keys(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/dedup/packed_keys.h"
+
 namespace rqlite::dedup {
 namespace {
 
@@ -70,9 +72,13 @@ void ClientSessions::members_changed(const KnownNodes& nodes) {
 
 void ClientSessions::commit_keys() { note_unsaved(keys_.commit()); }
 
-void ClientSessions::forget_keys() {
+bool ClientSessions::replace_keys(BytesView packed, raft::Index index) {
+  const std::optional<std::vector<OutcomeRecord>> records = unpack_keys(packed, index);
+  if (!records) return false;
   keys_.clear();
+  for (const OutcomeRecord& each : *records) keys_.restore(each, read_record(*each).value());
   drop_unsaved();
+  return true;
 }
 
 void ClientSessions::note_unsaved(std::vector<OutcomeRecord> records) {

@@ -62,8 +62,9 @@ class ClientSessions {
   [[nodiscard]] RequestKeys& keys() { return keys_; }
   void commit_keys();
   void roll_back_keys() { keys_.roll_back(); }
-  // Removes all keys. The next snapshot then saves everything that is still kept.
-  void forget_keys();
+  // Replaces all keys by those of pack_keys(), which get `index`. The next snapshot then saves
+  // everything that is still kept. Returns false, and changes nothing, if `packed` is malformed.
+  [[nodiscard]] bool replace_keys(BytesView packed, raft::Index index);
 
   // For snapshots: the records that no snapshot has saved yet, and their size. If there are too
   // many, they are dropped, and only take_all() returns everything still kept.

@@ -376,6 +376,7 @@ bool GroupApply::answered_unrun(BytesView request, command::RequestResult& resul
     result.is_refused = command::has_detailed_outcomes(writer_.level());
     return true;
   }
+  if (options_.purpose != Purpose::kApply) return false;
   std::optional<command::RequestResult> known = outcomes_.keys().find(reader);
   if (!known) return false;
   result = std::move(*known);
@@ -398,7 +399,7 @@ void GroupApply::keep(const Item& item) {
     effect.tables = writer_.summary().tables;
     effect.ids = writer_.summary().ids.encode(effect.last_rowid);
   }
-  if (options_.purpose != Purpose::kApply) return;
+  if (options_.purpose != Purpose::kApply && !options_.keeps_keys) return;
   // The client of a refused transaction tries again with the same key.
   if (reader.key().empty() || (reader.flags().replayed && !result.ok())) return;
   outcomes_.keys().add(reader, header_of(item), result);

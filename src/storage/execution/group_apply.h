@@ -50,8 +50,10 @@ class GroupApply {
   struct Options {
     std::size_t group_max = kGroupMax;  // requests that share a transaction; 0: all run alone
     bool reconnects = false;  // before each entry that begins with a request that runs alone
-    // Unless it is kApply, idempotency keys are ignored.
+    // Unless it is kApply, a request runs even if its idempotency key is known.
     Purpose purpose = Purpose::kApply;
+    // Whether the keys of the requests are kept for another purpose, too.
+    bool keeps_keys = false;
   };
 
   // `writer` and `outcomes` must outlive *this.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/command/command.h"
+#include "storage/dedup/packed_keys.h"
 #include "storage/replica/apply/apply_thread.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/members/cluster_view.h"
@@ -89,8 +90,14 @@ void DataDirectory::replace_database(const std::string& path,
 }
 
 void DataDirectory::restore(const std::string& path, sqlite::CheckDepth depth, std::string origin,
-                            std::unique_ptr<WriteCallback> callback) {
-  replace(path, {.is_awaited = true, .origin = std::move(origin)}, depth, std::move(callback));
+                            BytesView keys, std::unique_ptr<WriteCallback> callback) {
+  // Every member would stop at an entry whose keys it cannot read.
+  if (!dedup::unpack_keys(keys)) {
+    parts_.set_aside.discard(path);
+    return callback->failed(invalid("its idempotency keys are malformed"));
+  }
+  replace(path, {.is_awaited = true, .origin = std::move(origin), .keys = keys}, depth,
+          std::move(callback));
 }
 
 void DataDirectory::begin_empty(std::unique_ptr<WriteCallback> callback) {

@@ -85,9 +85,9 @@ class DataDirectory {
   // A cluster can be set up to begin with a backup. Until a database has replaced the empty one,
   // it takes no requests, whoever leads. Any leader may bring the backup with restore(), which is
   // as replace_database(), but has no effect once the cluster has data; or begin_empty() instead.
-  // `origin`: as in command::Replacement.
+  // `origin` and `keys`: as in command::Replacement.
   void restore(const std::string& path, sqlite::CheckDepth depth, std::string origin,
-               std::unique_ptr<WriteCallback> callback);
+               BytesView keys, std::unique_ptr<WriteCallback> callback);
   void begin_empty(std::unique_ptr<WriteCallback> callback);
 
   // Makes all members delete their history. It begins again at the snapshot that each takes next.

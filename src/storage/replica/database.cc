@@ -179,6 +179,10 @@ std::vector<dedup::QueueSessions::FailedRequest> Database::last_failures(std::st
   return parts_.outcomes.last_failures(node_id, count);
 }
 
+std::vector<dedup::OutcomeRecord> Database::key_records() const {
+  return parts_.outcomes.keys().records();
+}
+
 Resources Database::resources() {
   Resources now = parts_.gauge.measure(parts_.machine);
   now.is_majority_full = parts_.consensus.is_majority_full();

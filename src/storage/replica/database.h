@@ -158,6 +158,10 @@ class Database final {
   [[nodiscard]] std::vector<dedup::QueueSessions::FailedRequest> last_failures(
       std::string_view node_id, std::size_t count);
 
+  // The idempotency keys of all applied requests. Only for a callback of DataDirectory::freeze()
+  // that has got the file, because they belong to the apply thread.
+  [[nodiscard]] std::vector<dedup::OutcomeRecord> key_records() const;
+
   // For callers that open connections of their own.
   [[nodiscard]] Resources resources();
   [[nodiscard]] const sqlite::ConnectionSettings& connection_settings() const {

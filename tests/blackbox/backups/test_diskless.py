@@ -13,7 +13,7 @@ import pytest
 from archives import SELECT, archive, restored, tool
 from fakes.slow_link import SlowLink
 from members import INSERT, TABLE, bootstrap
-from node import ROOT, eventually
+from node import ROOT, eventually, launch
 from recovery import forget_to_join, peers, put
 from shared_library import compile_library
 from storages import counts, directory, in_environment, wait_for
@@ -59,6 +59,40 @@ def test_every_start_has_the_writes_of_those_before(kind, start, documented, req
         assert "unknown key" not in node.log()
     assert len(restored(flags[1])) == 5
     tool("verify", flags[1])
+
+
+def test_every_member_has_the_idempotency_keys_of_the_clusters_before(make_member, documented, home):
+    def send(node, key):
+        way = ("queue", "wait", "results") if "queued" in key else ()
+        reply = node.client.keyed(key, [[INSERT, key]], "raft_index", *way)
+        assert reply.results[0]["last_insert_id"] == keys.index(key) + 1
+        return reply
+
+    flags = documented(directory(home / "b"))
+    keys = ["first", "first-queued", "second", "second-queued"]
+    # The second cluster takes a backup, so the first keys are only in its base.
+    for sent in keys[:2], keys[2:]:
+        node = in_environment(make_member(*flags))
+        node.start()
+        archive(node, "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, v)",
+                f"CREATE TABLE {sent[0]}_(a)")
+        for key in sent:
+            send(node, key)
+        assert node.stop() == 0
+    nodes = bootstrap([in_environment(make_member(*flags)) for _ in range(3)])
+    for key in keys:
+        assert send(nodes[0], key).headers["Idempotency-Replayed"] == "true"
+    index = send(nodes[0], "first").json["raft_index"]
+    assert nodes[1].client.query([SELECT], level="none", after=index).status == 200
+    for node in nodes:
+        node.kill()
+    launch(nodes)
+    for node in nodes:
+        eventually(node.is_ready, within=60)
+    eventually(lambda: "results" in nodes[0].client.keyed("first", [[INSERT, "first"]]).json)
+    make_member.all.wait_until_equal()
+    for node in nodes:
+        assert node.rows() == len(keys)
 
 
 def test_starts_do_not_fill_the_storage(start, documented, home):

@@ -102,6 +102,16 @@ TEST(CommandTest, OnlyAReplacementIsAnAwaitedBackup) {
   EXPECT_FALSE(decode_command(encode_command(batch_with("a"), {1, 2}) + Bytes(field)));
 }
 
+TEST(CommandTest, AnAwaitedBackupHasItsKeysFromLevelNineOn) {
+  const Replacement backup{.file = 8, .bytes = 7, .is_awaited = true, .keys = "keys"};
+  const Bytes encoded = encode_command(backup, {.level = kNinthLevel});
+  const std::optional<Command> command = decode_command(encoded);
+  ASSERT_NE(task_of<Replacement>(command), nullptr);
+  EXPECT_EQ(task_of<Replacement>(command)->keys, "keys");
+  EXPECT_EQ(encode_command(backup, {.level = kEighthLevel}),
+            encode_command(Replacement{8, 7, true}, {.level = kEighthLevel}));
+}
+
 TEST(CommandTest, AnOriginHasFourNumbers) {
   const std::optional<Command> command = decode_with_origin(batch_with("a"), {1, 2, 3, 4});
   ASSERT_TRUE(command && command->origin);

@@ -27,19 +27,21 @@ using namespace std::chrono_literals;
 constexpr const char* kDirectory = "/data";
 constexpr const char* kStorageFile = "/storage.json";
 
-Bytes request_of(const std::vector<std::string>& statements) {
+Bytes request_of(const std::vector<std::string>& statements, BytesView key = {}) {
   Bytes batch;
   {
-    command::RequestBuilder request(batch, {});
+    command::RequestBuilder request(batch, {}, key);
     for (const std::string& sql : statements) request.begin_statement(sql);
   }
   return batch;
 }
 
 // A queued write may be delivered again after a crash.
-std::vector<std::string> insert_once(const std::string& row) {
-  return {"CREATE TABLE IF NOT EXISTS t(a)",
-          "INSERT INTO t SELECT '" + row + "' EXCEPT SELECT a FROM t"};
+Bytes insert_once(const std::string& row) {
+  // Volume::has() must find the row, and not only its key.
+  return request_of({"CREATE TABLE IF NOT EXISTS t(a)",
+                     "INSERT INTO t SELECT '" + row + "' EXCEPT SELECT a FROM t"},
+                    "key of " + row.substr(1));
 }
 
 }  // namespace
@@ -127,16 +129,13 @@ class Container::Node final : private rqlited::Drain::Node {
   [[nodiscard]] const std::string& refusal() const { return ended_.empty() ? held_back_ : ended_; }
   [[nodiscard]] bool takes_writes() const { return has_clients_ && refusal().empty(); }
 
-  // Returns the rows that each statement has changed; none after an error.
-  std::vector<std::int64_t> write(const std::vector<std::string>& statements) {
+  // Nullopt after an error.
+  std::optional<command::RequestResult> write(Bytes request) {
     const Awaited<Result<replica::Applied>> applied;
-    store_->database().write(request_of(statements), replica::on_outcome(applied.taker()));
-    const Result<replica::Applied> outcome = applied.get();
-    std::vector<std::int64_t> changed;
-    if (!outcome.ok() || !outcome->results.front().ok()) return changed;
-    for (const auto& each : outcome->results.front().statements)
-      changed.push_back(each.rows_affected);
-    return changed;
+    store_->database().write(std::move(request), replica::on_outcome(applied.taker()));
+    Result<replica::Applied> outcome = applied.get();
+    if (!outcome.ok() || !outcome->results.front().ok()) return std::nullopt;
+    return std::move(outcome->results.front());
   }
 
  private:
@@ -187,7 +186,7 @@ class Container::Node final : private rqlited::Drain::Node {
         queue_pause_.change([&] { spool().push_back(row); });
       } else {
         if (setup.random.chance(0.2)) occupy_writer(any_time(setup.random, 0s, 4s));
-        if (write(insert_once(row)).empty()) continue;
+        if (!write(insert_once(row))) continue;
       }
       setup.on_acknowledged(container_, row);
     }
@@ -200,8 +199,7 @@ class Container::Node final : private rqlited::Drain::Node {
       const std::uint64_t number = ++container_.volume().batches;
       const command::StreamPlace place{store_->member().raft_id().value(), number, number};
       const Awaited<Status> done;
-      store_->database().write(request_of(insert_once(spool().front())), place,
-                               replica::on_done(done.taker()));
+      store_->database().write(insert_once(spool().front()), place, replica::on_done(done.taker()));
       if (done.get().ok()) spool().erase(spool().begin());
     }
   }
@@ -300,14 +298,19 @@ std::string Container::refusal() const { return node_ == nullptr ? "" : node_->r
 std::vector<std::string> Container::lacks(const std::vector<std::string>& rows) {
   std::vector<std::string> statements{"CREATE TABLE IF NOT EXISTS t(a)"};
   for (const std::string& row : rows) statements.push_back("DELETE FROM t WHERE a = '" + row + "'");
-  const std::vector<std::int64_t> deleted = node_->write(statements);
+  const std::vector<command::StatementResult> deleted =
+      node_->write(request_of(statements)).value().statements;
   CHECK(deleted.size() == statements.size());
   std::vector<std::string> lacking;
   for (std::size_t i = 0; i < rows.size(); i++) {
-    CHECK(deleted[i + 1] <= 1);
-    if (deleted[i + 1] == 0) lacking.push_back(rows[i]);
+    CHECK(deleted[i + 1].rows_affected <= 1);
+    if (deleted[i + 1].rows_affected == 0) lacking.push_back(rows[i]);
   }
   return lacking;
+}
+
+bool Container::knows_key_of(const std::string& row) {
+  return node_->write(insert_once(row)).value().key == command::RequestResult::Key::kReplayed;
 }
 
 }  // namespace rqlite::deployments

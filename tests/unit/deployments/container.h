@@ -50,6 +50,8 @@ class Container {
 
   // Returns those of `rows` that the database lacks. Precondition: it takes writes.
   std::vector<std::string> lacks(const std::vector<std::string>& rows);
+  // Sends the write of `row` again, and returns whether its idempotency key was known.
+  bool knows_key_of(const std::string& row);
 
   [[nodiscard]] scheduler::Group id() const { return group_; }
   [[nodiscard]] Volume& volume() const { return setup_.volume; }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "common/base/log.h"
@@ -15,6 +16,7 @@ void fail(const std::string& why) {
 }
 
 void Ledger::on_log(std::string_view line) {
+  has_backup_without_base_ |= line.contains("no writes can be replayed on the backup");
   // One that has handed over has no excuse for later.
   if (line.find("all writes of this node are archived") != std::string::npos) {
     std::erase_if(hidden_,
@@ -48,10 +50,18 @@ void Ledger::check_restore(Container& last) {
   std::vector<std::string> rows;
   rows.reserve(writes_.size());
   for (const auto& [row, write] : writes_) rows.push_back(row);
-  for (const std::string& row : last.lacks(rows)) {
+  const std::vector<std::string> lacking = last.lacks(rows);
+  for (const std::string& row : lacking) {
     const Write& write = writes_.at(row);
     if (write.is_promised) fail(row + " is lost, although its container has exited with status 0");
     if (!write.volume->has(row)) fail(row + " is lost, and its container has deleted it");
+  }
+  for (const std::string& row : rows) {
+    if (writes_.at(row).volume == &last.volume()) continue;  // its queue is still at work
+    const bool is_stored = !std::ranges::contains(lacking, row);
+    const bool has_key = last.knows_key_of(row);
+    if (has_key && !is_stored) fail(row + " is lost, but a retry does not store it");
+    if (is_stored && !has_key && !has_backup_without_base_) fail("the key of " + row + " is lost");
   }
 }
 

@@ -20,6 +20,9 @@ namespace rqlite::deployments {
 //   them. The new cluster then warns.
 // - The last restore has all writes of a volume whose container has exited with status 0.
 // - A write that the last restore lacks is still on its volume.
+// - The last restore has the idempotency keys of exactly the writes that it has, unless a backup
+// was
+//   stored without its base.
 class Ledger {
  public:
   explicit Ledger(std::deque<Container>& containers) : containers_(containers) {}
@@ -39,6 +42,7 @@ class Ledger {
   std::deque<Container>& containers_;
   std::map<std::string, Write> writes_;
   std::set<const Container*> hidden_;
+  bool has_backup_without_base_ = false;
 };
 
 }  // namespace rqlite::deployments

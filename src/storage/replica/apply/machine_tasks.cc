@@ -117,8 +117,12 @@ Status Machine::replace_database_by(const command::Replacement& replacement) {
   after.state.incoming.reset();
   after.state.awaits_backup = false;
   if (!replacement.origin.empty()) after.state.restored = {replacement.origin, after.index};
-  // The new database lacks what the requests did, so clients may send them again.
-  if (command::load_forgets_keys(now_.state.level)) outcomes_.forget_keys();
+  // The new database lacks what the requests did, so clients may send them again. A restored backup
+  // brings the keys of its own requests.
+  if (command::load_forgets_keys(now_.state.level) &&
+      !outcomes_.replace_keys(replacement.keys, after.index)) {
+    return dedup::unknown_outcomes();
+  }
   set_aside_.leaves(replacement.file);
   // It has no changed rows. Without this note, a member that crashes now would miss some.
   if (options_.changes != nullptr) RETURN_IF_ERROR(options_.changes->add({}, after.index));

@@ -1,0 +1,37 @@
+#include "storage/dedup/packed_keys.h"
+
+#include <ranges>
+
+#include "storage/command/result.h"
+
+namespace rqlite::dedup {
+
+Bytes pack_keys(std::vector<OutcomeRecord> records, std::size_t results_bytes_max) {
+  constexpr std::size_t kSmallResultBytes = 256;
+  std::size_t results_bytes = 0;
+  for (OutcomeRecord& record : std::views::reverse(records)) {
+    KeptOutcome outcome = read_record(*record).value();
+    results_bytes += outcome.result.size();
+    if (results_bytes <= results_bytes_max || outcome.result.size() <= kSmallResultBytes) continue;
+    const Bytes fact =
+        kept_result(command::decode_result(outcome.result).value(), kSmallResultBytes);
+    outcome.result = fact;
+    record = make_record(outcome);
+  }
+  return frames_of(records);
+}
+
+std::optional<std::vector<OutcomeRecord>> unpack_keys(BytesView packed, raft::Index index) {
+  std::vector<OutcomeRecord> records;
+  const bool is_valid = read_frames(packed, [&](BytesView record) {
+    std::optional<KeptOutcome> outcome = read_record(record);
+    if (!outcome || outcome->kind != KeptOutcome::Kind::kKeyed) return false;
+    outcome->index = index;
+    records.push_back(make_record(*outcome));
+    return command::decode_result(outcome->result).has_value();
+  });
+  if (!is_valid) return std::nullopt;
+  return records;
+}
+
+}  // namespace rqlite::dedup
