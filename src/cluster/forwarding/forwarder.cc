@@ -6,7 +6,10 @@ namespace rqlite::forwarding {
 
 bool Forwarder::forwards(Repeat repeat) const {
   // A leader, too, gives an operator's command to the proxy, which follows a change of the leader.
-  if (repeat != Repeat::kCommand && self_.leads_on()) return false;
+  // So does a leader without a lease with a read, because the read may find another leader.
+  const bool follows_leader =
+      repeat == Repeat::kCommand || (repeat == Repeat::kRead && !self_.has_lease());
+  if (!follows_leader && self_.leads_on()) return false;
   if (repeat != Repeat::kOnce) return proxy_.expects_leader();
   const std::optional<replica::Leader> leader = self_.leader();
   return leader && !leader->is_self;

@@ -18,7 +18,7 @@ namespace rqlite::execution {
 // How current the data of a read must be.
 enum class Level {
   kNone,          // this node's data, whatever it is
-  kWeak,          // this node's data, if it believes that it leads
+  kWeak,          // this node's data, if no other node can have become the leader
   kLinearizable,  // everything acknowledged before the read began
   kStrong,        // the same, ensured by a log entry of its own
 };

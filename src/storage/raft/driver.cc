@@ -22,6 +22,12 @@ bool is_heartbeat(const Core::Outgoing& message) {
   return content && content->is_heartbeat;
 }
 
+// The member that is asked to take over gets its votes at once.
+Lease::Basis lease_basis(const Core::Status& status, const Members& members) {
+  if (status.role != Role::kLeader || status.transferring) return Lease::Basis::kNone;
+  return members.voters.size() == 1 ? Lease::Basis::kOnlyVoter : Lease::Basis::kMajority;
+}
+
 }  // namespace
 
 Driver::Driver(const Options& options, Core& core, Log& log, Transport& transport,
@@ -37,6 +43,8 @@ Driver::Driver(const Options& options, Core& core, Log& log, Transport& transpor
   state_ = written_ = {status.term, status.vote, status.commit};
   committed_ = handed_ = status.applied;
   last_change_ = last_command_ = status.last;  // or before
+  // A member may have answered a heartbeat just before its restart. The first term has no leader.
+  if (status.term <= Term(1)) ticks_since_heartbeat_ = options_.lease_ticks + 2;
 }
 
 Status Driver::may_lead() const {
@@ -139,6 +147,9 @@ void Driver::step(BytesView message) {
   // Checked first, because the core assumes that no data was rolled back.
   failed_ = find_rollback(*content, message, core_);
   if (!failed_.ok()) return;
+  // The core has such a rule too, but forgets it with a restart or a new term.
+  if (content->challenges_leader && backs_lease()) return;
+  if (content->is_heartbeat && content->term >= state_.term) ticks_since_heartbeat_ = 0;
   handover_.heard(content->from, content->has_room, content->free_bytes);
   // Until the next tick, writes could take all of that member's reserve.
   if (!content->has_room && has_heard_voters())
@@ -162,6 +173,8 @@ void Driver::tick() {
   core_.tick();
   look_if_stuck();
   reads_.fail_late({Code::kDeadline, "failed to verify leader: timeout"});
+  ticks_since_heartbeat_++;
+  renew_lease();
   reads_.ask_again(core_);
   if (core_.take_snapshot_wanted()) machine_.snapshot_wanted();
   can_write_ = machine_.stalled().ok() && log_.has_room();
@@ -169,6 +182,19 @@ void Driver::tick() {
   ticks_as_leader_ = status().role == Role::kLeader ? ticks_as_leader_ + 1 : 0;
   is_majority_full_ = has_heard_voters() && handover_.is_majority_full(options_.id, members_);
   hand_over_if_full();
+}
+
+// The first tick may come right after the heartbeat, and the leader's clock may be a little slower.
+bool Driver::backs_lease() const {
+  return options_.lease_ticks > 0 && ticks_since_heartbeat_ < options_.lease_ticks + 2;
+}
+
+void Driver::renew_lease() {
+  if (options_.lease == nullptr || options_.lease->basis() != Lease::Basis::kMajority) return;
+  // Each renewal costs a heartbeat. Half of the lease is left for the answers.
+  const std::uint64_t every = std::max<std::uint64_t>(options_.lease_ticks / 2, 1);
+  if (ticks_as_leader_ % every == 0 || !options_.lease->holds())
+    reads_.add(options_.lease->renewal());
 }
 
 // The first tick may come right after the election, when only a full member has answered.
@@ -418,6 +444,7 @@ void Driver::read_beside(const Core::Fetch& fetch, std::function<void(const Entr
 void Driver::notice_status() {
   const Core::Status status = this->status();
   const bool leads = status.role == Role::kLeader;
+  if (options_.lease != nullptr) options_.lease->rest_on(lease_basis(status, members_));
   // First, because a proposal's failed() may ask who leads now.
   if (status.role != noticed_.role || status.term != noticed_.term ||
       status.leader != noticed_.leader || status.transferring != noticed_.transferring) {

@@ -11,6 +11,7 @@
 #include "common/base/worker.h"
 #include "storage/raft/core.h"
 #include "storage/raft/handover.h"
+#include "storage/raft/lease.h"
 #include "storage/raft/log.h"
 #include "storage/raft/members.h"
 #include "storage/raft/pending_proposals.h"
@@ -56,6 +57,11 @@ class Driver {
     // never.
     std::uint64_t patience_ticks = 0;
     std::function<void(bool is_stuck)> on_stuck = nullptr;  // called when that begins and ends
+    // The lease that this member renews while it leads; null: none. It must outlive the driver.
+    Lease* lease = nullptr;
+    // The length of each member's lease, at most Core::Options::election_ticks - 2. For longer than
+    // this after a heartbeat, a member gives no vote.
+    std::uint64_t lease_ticks = 0;
   };
 
   // What runs outside the driver's thread. `call` may be called from any thread. It runs its
@@ -162,6 +168,9 @@ class Driver {
   [[nodiscard]] bool has_heard_voters() const;
   void hand_over_if_full();
   void look_if_stuck();
+  // Whether a leader's lease may rest on this member's answer to a heartbeat.
+  [[nodiscard]] bool backs_lease() const;
+  void renew_lease();
   // Passes the proposals gathered so far to the core, in batches, so that each member gets one
   // message per batch instead of one per entry.
   void propose_gathered();
@@ -203,6 +212,7 @@ class Driver {
   bool can_write_ = true;
   bool is_majority_full_ = false;
   std::uint64_t ticks_as_leader_ = 0;
+  std::uint64_t ticks_since_heartbeat_ = 0;
   bool no_room_ = false;               // for a proposal since the last tick
   std::optional<RaftId> transfer_to_;  // starts in the next round
   bool is_giving_up_ = false;          // the last transfer began because the disk was full

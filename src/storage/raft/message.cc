@@ -21,6 +21,7 @@ enum MessageField : protozero::pbf_tag_type {
   kEntryField = 7,
   kCommitField = 8,
   kSnapshotField = 9,
+  kContextField = 12,
   kLastField = 16,  // the highest field number of raft-rs
   // Our own fields, which raft-rs skips.
   kNoRoomField = 1000,        // the sender has no room
@@ -35,9 +36,11 @@ enum MetadataField : protozero::pbf_tag_type {
   kTermOfIndexField = 3,
 };
 constexpr std::uint64_t kAppendType = 3;       // MsgAppend
+constexpr std::uint64_t kVoteType = 5;         // MsgRequestVote
 constexpr std::uint64_t kSnapshotType = 7;     // MsgSnapshot
 constexpr std::uint64_t kHeartbeatType = 8;    // MsgHeartbeat
 constexpr std::uint64_t kTimeoutNowType = 14;  // MsgTimeoutNow
+constexpr std::uint64_t kPreVoteType = 17;     // MsgRequestPreVote
 
 constexpr auto kType = tag_and_type(kTypeField, pbf_wire_type::varint);
 constexpr auto kNoRoom = tag_and_type(kNoRoomField, pbf_wire_type::varint);
@@ -50,6 +53,7 @@ constexpr auto kLogTerm = tag_and_type(kLogTermField, pbf_wire_type::varint);
 constexpr auto kIndexOf = tag_and_type(kIndexOfField, pbf_wire_type::varint);
 constexpr auto kEntry = tag_and_type(kEntryField, pbf_wire_type::length_delimited);
 constexpr auto kCommit = tag_and_type(kCommitField, pbf_wire_type::varint);
+constexpr auto kContext = tag_and_type(kContextField, pbf_wire_type::length_delimited);
 constexpr auto kEntryTerm = tag_and_type(kEntryTermField, pbf_wire_type::varint);
 constexpr auto kEntryIndex = tag_and_type(kEntryIndexField, pbf_wire_type::varint);
 constexpr auto kSnapshot = tag_and_type(kSnapshotField, pbf_wire_type::length_delimited);
@@ -62,6 +66,7 @@ constexpr auto kMetadataTerm = tag_and_type(kTermOfIndexField, pbf_wire_type::va
 void read_type(std::uint64_t type, MessageContent& content) {
   content.is_append = type == kAppendType;
   content.is_heartbeat = type == kHeartbeatType;
+  content.challenges_leader = type == kVoteType || type == kPreVoteType;
   content.hands_over = type == kTimeoutNowType;
 }
 
@@ -130,6 +135,7 @@ void write_snapshot(protozero::pbf_writer& message, const Snapshot& snapshot) {
 
 std::optional<MessageContent> peek_message(BytesView message) {
   MessageContent content;
+  bool has_context = false;
   try {
     protozero::pbf_reader reader(message.data(), message.size());
     while (reader.next()) {
@@ -164,6 +170,9 @@ std::optional<MessageContent> peek_message(BytesView message) {
         case kCommit:
           content.commit = Index(reader.get_uint64());
           break;
+        case kContext:
+          has_context = !reader.get_view().empty();
+          break;
         case kEntry:
           content.entries++;
           content.entry_bytes += reader.get_view().size();
@@ -178,6 +187,8 @@ std::optional<MessageContent> peek_message(BytesView message) {
   } catch (const protozero::exception&) {
     return std::nullopt;
   }
+  // In a request for a vote, a context marks a leadership transfer.
+  if (has_context) content.challenges_leader = false;
   return content;
 }
 

@@ -24,6 +24,8 @@ struct MessageContent {
   Term term;
   bool is_append = false;
   bool is_heartbeat = false;
+  // A request for a vote or a pre-vote, unless the leader has asked the sender to take over.
+  bool challenges_leader = false;
   EntryId before;  // of an append: the entry in the leader's log that precedes its entries
   // What the sender knows to be committed; in a heartbeat, only as far as it knows the receiver's
   // log.

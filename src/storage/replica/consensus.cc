@@ -39,10 +39,11 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
                                                     raft::Transport& transport,
                                                     raft::StateMachine& machine,
                                                     const snapshot::SnapshotRecord& record) {
-  std::unique_ptr<Consensus> made(new Consensus(std::move(options), files));
+  const Ticks ticks = in_ticks(options.heartbeat_timeout, options.election_timeout,
+                               options.lease_timeout, options.commit_timeout);
+  const nanoseconds lease = ticks.tick * static_cast<std::int64_t>(ticks.read_lease());
+  std::unique_ptr<Consensus> made(new Consensus(std::move(options), files, lease));
   const Options& with = made->options_;
-  const Ticks ticks = in_ticks(with.heartbeat_timeout, with.election_timeout, with.lease_timeout,
-                               with.commit_timeout);
   const raft::Snapshot snapshot{record.index, record.term, record.conf_state,
                                 encode_snapshot_record(record)};
   raft::Core::Options core;
@@ -73,6 +74,8 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
   driver.on_handover = with.on_handover;
   driver.patience_ticks = static_cast<std::uint64_t>(kCommitPatience / ticks.tick) + 1;
   driver.on_stuck = with.on_stuck;
+  driver.lease = &made->lease_;
+  driver.lease_ticks = ticks.read_lease();
   made->driver_ = std::make_unique<raft::Driver>(driver, *made->core_, *made->log_, transport,
                                                  machine, record.conf_state);
   const nanoseconds update_delay = std::min(kUpdateDelay, with.commit_timeout);

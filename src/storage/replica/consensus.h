@@ -12,6 +12,7 @@
 #include "common/base/worker.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/driver_thread.h"
+#include "storage/raft/lease.h"
 #include "storage/raft/segment_log.h"
 #include "storage/snapshot/snapshot_record.h"
 
@@ -23,6 +24,10 @@ struct Ticks {
   std::uint64_t election;  // these three as in raft::Core::Options
   std::uint64_t campaign;
   std::uint64_t lease;
+
+  // As raft::Driver::Options::lease_ticks. The rest of a follower's timeout is the margin for
+  // members whose timeouts differ.
+  [[nodiscard]] std::uint64_t read_lease() const { return election * 3 / 4; }
 };
 
 // Fits at least ten heartbeats into `heartbeat`, at most 2 * `commit` apart, because heartbeats
@@ -107,6 +112,8 @@ class Consensus {
   // The last entry of the log at the start.
   [[nodiscard]] raft::Index log_end_at_start() const { return log_end_at_start_; }
 
+  [[nodiscard]] const raft::Lease& lease() const { return lease_; }
+
   // As of the last round.
   [[nodiscard]] raft::Core::Status status() const { return thread_->status(); }
   [[nodiscard]] raft::Index last_command() const { return thread_->last_command(); }
@@ -128,11 +135,15 @@ class Consensus {
   void close();
 
  private:
-  Consensus(Options options, FileSystem& files)
-      : options_(std::move(options)), files_(files), reader_("log-reader") {}
+  Consensus(Options options, FileSystem& files, Nanos lease)
+      : options_(std::move(options)),
+        files_(files),
+        lease_(system_clock(), lease),
+        reader_("log-reader") {}
 
   const Options options_;
   FileSystem& files_;
+  raft::Lease lease_;
   // Makes spare segments. The Raft thread may wait for it, so it has no other work.
   Worker segment_maker_{"log-segments"};
   raft::Index last_write_before_start_;

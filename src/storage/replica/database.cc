@@ -34,6 +34,7 @@ class Database::LogForReads final : public Reads::Log {
   bool lags_by_more_than(Nanos age, raft::Index index) override {
     return parts_.staleness.exceeds(age, index, parts_.clock.now());
   }
+  bool has_lease(Nanos grace) override { return parts_.consensus.lease().holds(grace); }
   raft::Term applied_term() override { return parts_.machine.now().term; }
 
  private:

@@ -113,7 +113,7 @@ class Database final {
 
   // Runs a query; a short one of level none or weak runs on the calling thread.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
-  // Whether this node leads, or has applied all that was committed more than `age` ago.
+  // Whether this node has applied all that was committed more than `age` ago.
   [[nodiscard]] bool is_fresh(Nanos age);
   // Calls `then`, on this thread or one of the store's, with whether the request's statements only
   // read. If one does not compile, the answer is false.

@@ -1,16 +1,18 @@
 """Every node of a cluster answers everything."""
 
 import concurrent.futures
+import http.client
 import json
 import re
 import signal
 import socket
 import threading
+from contextlib import closing
 
 import pytest
 
 from guards import JSON
-from members import INSERT, TABLE
+from members import INSERT, TABLE, Nodes
 from node import eventually
 from protocols.exposition import parse
 from queues import STEP
@@ -305,6 +307,28 @@ def test_freshness_strict_limits_age_of_applied_data(trio):
             assert write.result().status == 200
     trio.wait_until_equal()
     assert read("freshness_strict").results[0]["values"] == [[4]]
+
+
+@pytest.mark.fast_elections
+def test_paused_leader_returns_no_replaced_value(trio):
+    old, others = trio.leader(), Nodes(trio.followers())
+    old.client.must([INSERT, "replaced"])
+    read = "SELECT v FROM t"
+    requests = [("/db/query", [read]), ("/db/request", [read]),
+                ("/db/query?level=none&freshness=1ms", [read]),
+                ("/v2/pipeline", {"requests": [{"type": "execute", "stmt": {"sql": read}}]})]
+    connections = [http.client.HTTPConnection(old.address, timeout=60) for _ in requests]
+    old.signal(signal.SIGSTOP)
+    try:
+        eventually(lambda: "rows_affected" in others.leader().client.execute(["UPDATE t SET v = 'new'"]).text)
+        for connection, (path, body) in zip(connections, requests, strict=True):
+            connection.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})
+    finally:
+        old.signal(signal.SIGCONT)
+    for connection, (path, _) in zip(connections, requests, strict=True):
+        with closing(connection):
+            text = connection.getresponse().read().decode()
+        assert '"new"' in text or ("freshness" in path and "stale read" in text), (path, text)
 
 
 @pytest.mark.fast_elections

@@ -201,11 +201,18 @@ void SimCluster::advance(std::uint64_t ms) {
 void SimCluster::read() {
   const double eagerness = world_.has_transactions ? 0.005 : 0.1;
   if (!clients_.last_stored() || !world_.random.chance(eagerness)) return;
+  // A leader that has a successor is where a weak read could go wrong.
+  for (const auto& node : nodes_) {
+    if (!node->leads() || node.get() == leader_of(nodes_)) continue;
+    node->read(execution::Level::kWeak, clients_.last_stored()->seq,
+               clients_.last_stored()->begun_ms);
+  }
   SimNode* from = world_.random.chance(0.6) ? &any() : leader_of(nodes_);
   if (from == nullptr || !from->runs()) return;
-  const bool strong = world_.random.chance(0.2);
-  from->read(strong ? execution::Level::kStrong : execution::Level::kLinearizable,
-             clients_.last_stored()->seq, clients_.last_stored()->begun_ms);
+  using enum execution::Level;
+  const execution::Level confirmed = world_.random.chance(0.2) ? kStrong : kLinearizable;
+  from->read(world_.random.chance(0.3) ? kWeak : confirmed, clients_.last_stored()->seq,
+             clients_.last_stored()->begun_ms);
 }
 
 void SimCluster::write_anything() {

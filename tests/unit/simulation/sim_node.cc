@@ -19,6 +19,7 @@ namespace rqlite::simulation {
 namespace {
 
 constexpr std::uint64_t kTickMs = 50;
+constexpr std::uint64_t kLeaseTicks = 4;
 const snapshot::DatabaseFiles kPaths("/data");
 
 const raft::SegmentLog::Options kSimLogOptions{
@@ -51,8 +52,7 @@ class SeesWrite final : public execution::QuerySink {
     (status.ok() ? world_.figures.reads : world_.figures.refused_reads)++;
     if (!status.ok() || count_ != 0) return;
     if (world_.load_ms >= begun_ms_) return;  // a load may have removed it
-    world_.checker.fail(
-        fmt::format("a linearizable read misses write {}, which was acknowledged before", seq_));
+    world_.checker.fail(fmt::format("a read misses write {}, which was acknowledged before", seq_));
   }
 
  private:
@@ -107,6 +107,7 @@ void SimNode::open_elsewhere(Random& random) {
 void SimNode::start() {
   world_.note(fmt::format("{} starts", id_.value()));
   life_++;
+  spooled_at_ms_ = world_.now_ms;
   world_.figures.starts++;
   world_.checker.starts(id_);
   if (restless_ && world_.random.chance(0.3)) {
@@ -130,13 +131,16 @@ Status SimNode::open() {
                                                 executor_, model_, world_.checker);
   if (!log.ok()) return log.error();
   log_ = std::move(*log);
+  lease_.emplace(world_.clock, std::chrono::milliseconds(kLeaseTicks * kTickMs));
   driver_ = std::make_unique<raft::Driver>(raft::Driver::Options{.id = id_,
                                                                  .round_bytes_max = 16 << 10,
                                                                  .unapplied_bytes_max = 16 << 10,
                                                                  .handover_pause_ticks = 20,
                                                                  .on_handover = [](raft::RaftId) {},
                                                                  .patience_ticks = 5,
-                                                                 .on_stuck = [](bool) {}},
+                                                                 .on_stuck = [](bool) {},
+                                                                 .lease = &*lease_,
+                                                                 .lease_ticks = kLeaseTicks},
                                            *log_.core, *log_.watched, *this, *database_,
                                            snapshot.conf_state);
   driver_->work_beside({&executor_, [this](std::function<void(raft::Driver&)> what) {
@@ -215,6 +219,11 @@ queue::WriteQueue::Left SimNode::stop() {
   return left;
 }
 
+void SimNode::pause(std::uint64_t ms) {
+  world_.note(fmt::format("{} is paused for {} ms", id_.value(), ms));
+  paused_until_ms_ = world_.now_ms + ms;
+}
+
 void SimNode::crash() {
   world_.note(fmt::format("{} crashes", id_.value()));
   close();
@@ -222,10 +231,10 @@ void SimNode::crash() {
   const SimFileSystem::Crash kind = SimFileSystem::any_crash(world_.random);
   files_.crash(kind, world_.random);
   unsynced_from_ms_ =
-      std::min(unsynced_from_ms_, world_.now_ms - std::min(world_.now_ms, sync_after_ms(id_)));
+      std::min(unsynced_from_ms_, spooled_at_ms_ - std::min(spooled_at_ms_, sync_after_ms(id_)));
   if (kind == SimFileSystem::Crash::kPower)
     power_cuts_.emplace_back(unsynced_from_ms_, world_.now_ms);
-  dies_at_ms_ = 0;
+  dies_at_ms_ = paused_until_ms_ = 0;
   inbox_.clear();
   to_report_ = raft::Index();
 }
@@ -300,7 +309,13 @@ void SimNode::read(execution::Level level, std::uint64_t seq, std::uint64_t begu
     builder.begin_statement("SELECT count(*) FROM w WHERE seq = ?");
     builder.add_value(sqlite::ValueView::of_integer(static_cast<std::int64_t>(seq)));
   }
-  // The server forwards strong reads, and those of a follower that lags. The simulation does not.
+  const bool is_deposed =
+      leads() && std::ranges::any_of(world_.members, [this](const auto& each) {
+        return each.second->leads() && each.second->status().term > status().term;
+      });
+  if (is_deposed && level == execution::Level::kWeak) world_.figures.deposed_reads++;
+  // The server forwards weak and strong reads, and those of a follower that lags. The simulation
+  // does not.
   const bool may_lag = world_.waits.follows_long_pause() && !api_->follower_reads().is_available();
   const bool is_served = leads() || (level == execution::Level::kLinearizable && !may_lag);
   const std::uint64_t wait =
@@ -357,6 +372,7 @@ void SimNode::put_barrier(std::unique_ptr<replica::WriteCallback> callback) {
 void SimNode::settle() {
   Random& random = world_.random;
   if (dies_at_ms_ != 0 && world_.now_ms >= dies_at_ms_) return crash();
+  if (world_.now_ms < paused_until_ms_) return;
   for (const raft::Parcel& parcel : std::exchange(inbox_, {})) {
     if (runs()) take_in(parcel);
   }
@@ -394,6 +410,7 @@ void SimNode::settle() {
   calls_->run();
   api_->work();
   if (!spool_failure_.ok()) return died_of(spool_failure_);
+  spooled_at_ms_ = world_.now_ms;
   loader_->work();
   if (busy_) round();
   if (runs()) tell_leader();

@@ -22,6 +22,7 @@
 #include "simulation/sim_proposer.h"
 #include "storage/execution/query.h"
 #include "storage/raft/driver.h"
+#include "storage/raft/lease.h"
 #include "storage/raft/members.h"
 #include "storage/replica/reads/reads.h"
 
@@ -49,6 +50,9 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void crash();
   // Tells its clients before it ends. Returns what it knows of queued writes.
   queue::WriteQueue::Left stop();
+  // Its threads stand still for so long, and messages wait for it. A read that comes meanwhile runs
+  // as if the pause had just ended, before the Raft thread's turn.
+  void pause(std::uint64_t ms);
   [[nodiscard]] bool runs() const { return runs_; }
   // Whether a power cut may have taken a write from the spool that was accepted at this time.
   [[nodiscard]] bool may_have_lost(std::uint64_t accepted_ms) const;
@@ -113,6 +117,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
   void put_barrier(std::unique_ptr<replica::WriteCallback> callback) override;
   bool lags_by_more_than(Nanos, raft::Index) override { return false; }
+  bool has_lease(Nanos grace) override { return lease_->holds(grace); }
   raft::Term applied_term() override { return {}; }
 
   const raft::RaftId id_;
@@ -127,6 +132,9 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::uint64_t life_ = 0;
   bool runs_ = false;
   std::uint64_t next_tick_ms_ = 0;
+  std::uint64_t paused_until_ms_ = 0;
+  // When the spool last had its turn. It syncs nothing during a pause.
+  std::uint64_t spooled_at_ms_ = 0;
   std::uint64_t dies_at_ms_ = 0;  // 0: not planned
   Status spool_failure_;
   // A killed process may have left writes from this time on unsynced.
@@ -145,6 +153,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   std::unique_ptr<SimDatabase> database_;
   std::unique_ptr<replica::Reads> reads_;
   raft::SimLog log_;
+  std::optional<raft::Lease> lease_;
   std::unique_ptr<raft::Driver> driver_;
   std::unique_ptr<SimProposer> proposer_;
   std::unique_ptr<SimCalls> calls_;

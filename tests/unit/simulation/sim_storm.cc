@@ -76,7 +76,12 @@ void SimStorm::disturb_member(Random& random) {
     one.fail_soon(random);
   } else if (random.chance(0.03)) {
     one.database().snapshot_wanted();
+  } else if (random.chance(0.003)) {
+    one.pause(random.below(1500));
   }
+  // Long enough for the next leader to acknowledge a write.
+  if (SimNode* leader = leader_of(members_); leader != nullptr && random.chance(0.008))
+    leader->pause(500 + random.below(1500));
 }
 
 void SimStorm::disturb_disk(Random& random) {

@@ -17,7 +17,7 @@ namespace rqlite::simulation {
 class SimWaits {
  public:
   enum class Kind : std::uint8_t {
-    kRead,         // linearizable or strong
+    kRead,         // of any level but none
     kPlainWrite,   // through any member
     kQueuedWrite,  // from its acceptance until it is applied: the age of the backlog
   };

@@ -81,6 +81,7 @@ struct SimWorld {
     std::uint64_t dead_letters = 0;
     std::uint64_t reads = 0;
     std::uint64_t refused_reads = 0;
+    std::uint64_t deposed_reads = 0;     // weak ones, on a leader that did not know its successor
     std::uint64_t follower_reads = 0;    // linearizable, without forwarding
     std::uint64_t joined = 0;            // members
     std::uint64_t removed = 0;           // likewise

@@ -93,6 +93,7 @@ void add_figures(SimCluster::Load load, const SimCluster& cluster, Sum& sum) {
   sum["stops"] += figures.stops;
   sum["reads"] += figures.reads;
   sum["refused reads"] += figures.refused_reads;
+  sum["reads on a deposed leader"] += figures.deposed_reads;
   sum["follower reads"] += figures.follower_reads;
   sum["joined"] += figures.joined;
   sum["removed"] += figures.removed;
@@ -163,10 +164,11 @@ void run_histories(SimCluster::Load load, std::uint64_t count,
 }
 
 TEST(SimulationTest, InsertsAreStoredOnceWhateverFails) {
-  run_histories(SimCluster::Load::kInserts, 20,
-                {"late rounds with a snapshot", "demoted", "promoted again",
-                 "entries at a held level", "levels raised", "full queues", "longest read in ms",
-                 "longest plain write in ms", "longest queued write in ms"});
+  run_histories(
+      SimCluster::Load::kInserts, 20,
+      {"late rounds with a snapshot", "demoted", "promoted again", "entries at a held level",
+       "levels raised", "full queues", "longest read in ms", "longest plain write in ms",
+       "longest queued write in ms", "reads on a deposed leader"});
 }
 
 TEST(SimulationTest, MembersStayEqualWithAnyStatementsWhateverFails) {

@@ -15,6 +15,8 @@
 
 namespace rqlite::replica {
 
+bool ClusterMember::has_lease() const { return parts_.consensus.lease().holds(); }
+
 raft::RaftId ClusterMember::leader_id() { return parts_.consensus.status().leader; }
 
 Status ClusterMember::has_data() {

@@ -68,6 +68,8 @@ class ClusterMember {
   // Whether this node leads and will continue to. During a leadership transfer it accepts neither
   // writes nor strong reads.
   [[nodiscard]] bool leads_on() const { return parts_.view.leads_on() && !is_damaged(); }
+  // Whether no other member can have become the leader. Does not lock.
+  [[nodiscard]] bool has_lease() const;
   [[nodiscard]] bool has_leader() { return parts_.view.has_leader(); }
   // The leader as far as this node knows, with its entry in the membership.
   [[nodiscard]] std::optional<Leader> leader() { return parts_.view.leader(); }

@@ -1,5 +1,6 @@
 #include "storage/replica/reads/reads.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -15,7 +16,9 @@ using namespace std::chrono_literals;
 // Only a full disk, or a long write in the same round, holds a commit up for so long.
 constexpr auto kLateCommitTimeout = 2s;
 
-// A read that waits for the leader's confirmation, then for its index.
+Status stale_read() { return {Code::kUnavailable, "stale read"}; }
+
+// A read that waits until a majority has confirmed the leader.
 class ConfirmedRead final : public raft::Read {
  public:
   using Then = std::function<void(const Status&, raft::Index)>;
@@ -37,14 +40,16 @@ void Reads::query(execution::Query query, std::unique_ptr<execution::QuerySink> 
   switch (query.level) {
     case execution::Level::kNone:
       if (query.freshness != 0s && !is_fresh(query.freshness, query.freshness_is_strict)) {
+        if (view_.is_leader()) return after_confirmation(std::move(query), std::move(sink));
         return after_late_commit(std::move(query), std::move(sink));
       }
       return run_inline(std::move(query), std::move(sink), {});
     case execution::Level::kWeak: {
-      Status status = view_.leads();
-      if (status.ok() && !view_.is_ready(applied_.value()))
-        status = {Code::kUnavailable, "store not ready"};
-      if (!status.ok()) return sink->finished(status, {});
+      // Asked first: a lease that came afterwards could be of a term for which this node is not
+      // ready.
+      const bool has_lease = log_.has_lease({});
+      if (const Status status = may_read_weakly(); !status.ok()) return sink->finished(status, {});
+      if (!has_lease) return after_confirmation(std::move(query), std::move(sink));
       return run_inline(std::move(query), std::move(sink), {});
     }
     case execution::Level::kLinearizable:
@@ -54,17 +59,37 @@ void Reads::query(execution::Query query, std::unique_ptr<execution::QuerySink> 
   }
 }
 
+Status Reads::may_read_weakly() {
+  RETURN_IF_ERROR(view_.leads());
+  if (!view_.is_ready(applied_.value())) return {Code::kUnavailable, "store not ready"};
+  return {};
+}
+
+void Reads::after_confirmation(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
+  const TimePoint deadline = later(clock_.now(), query.linearizable_timeout);
+  const Waiting read = std::make_shared<Waiting::element_type>(std::move(query), std::move(sink));
+  // It does not wait for the confirmed index: a leader acknowledges only what it has applied.
+  auto then = [this, read](Status status, raft::Index) {
+    if (read->first.level == execution::Level::kNone) {
+      if (!status.ok()) status = stale_read();
+    } else if (status.ok()) {
+      status = may_read_weakly();  // this node may have been elected again meanwhile
+    }
+    status.ok() ? run_on_caller(read, {}) : read->second->finished(status, {});
+  };
+  gather(read, std::make_unique<ConfirmedRead>(std::move(then), clock_, deadline));
+}
+
 void Reads::after_late_commit(execution::Query query, std::unique_ptr<execution::QuerySink> sink) {
-  const Status stale(Code::kUnavailable, "stale read");
   const raft::Index executed = applied_.executed();
   if (!view_.in_contact_within(query.freshness) ||
       log_.lags_by_more_than(query.freshness, executed))
-    return sink->finished(stale, {});
+    return sink->finished(stale_read(), {});
   // A waiting read ends the late round.
   const TimePoint deadline = later(clock_.now(), kLateCommitTimeout);
   const Waiting read = std::make_shared<Waiting::element_type>(std::move(query), std::move(sink));
-  applied_.when(executed, deadline, [this, read, stale](const Status& status) {
-    status.ok() ? run_on_caller(read, {}) : read->second->finished(stale, {});
+  applied_.when(executed, deadline, [this, read](const Status& status) {
+    status.ok() ? run_on_caller(read, {}) : read->second->finished(stale_read(), {});
   });
 }
 
@@ -85,11 +110,15 @@ void Reads::linearizable(execution::Query query, std::unique_ptr<execution::Quer
         });
       },
       clock_, deadline);
-  const bool is_first = linearizable_.add(std::move(confirmed_read));
+  gather(read, std::move(confirmed_read));
+}
+
+void Reads::gather(const Waiting& read, std::unique_ptr<raft::Read> confirmation) {
+  const bool is_first = unconfirmed_.add(std::move(confirmation));
   if (is_first && !read->second->post([this] { confirm_gathered(); })) confirm_gathered();
 }
 
-void Reads::confirm_gathered() { log_.confirm(linearizable_.take()); }
+void Reads::confirm_gathered() { log_.confirm(unconfirmed_.take()); }
 
 // A read has no side effect, so its outcome is never unknown.
 Status Reads::why_not_confirmed(const Status& why) {
@@ -183,7 +212,7 @@ Reads::Report Reads::report() const {
 }
 
 bool Reads::is_fresh(Nanos freshness, bool is_strict) {
-  if (view_.is_leader()) return true;
+  if (view_.is_leader()) return log_.has_lease(std::max(freshness, Nanos::zero()));
   if (!view_.in_contact_within(freshness)) return false;
   return !is_strict || !log_.lags_by_more_than(freshness, applied_.readable());
 }

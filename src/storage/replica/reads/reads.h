@@ -36,6 +36,8 @@ class Reads {
     virtual void put_barrier(std::unique_ptr<WriteCallback> callback) = 0;
     // Whether the entries up to `index` may lack one that was committed more than `age` ago.
     [[nodiscard]] virtual bool lags_by_more_than(Nanos age, raft::Index index) = 0;
+    // See raft::Lease::holds().
+    [[nodiscard]] virtual bool has_lease(Nanos grace) = 0;
     // The term of the last applied entry. Called on the thread that reports a write as applied.
     [[nodiscard]] virtual raft::Term applied_term() = 0;
   };
@@ -45,9 +47,10 @@ class Reads {
         const Clock& clock)
       : log_(log), view_(view), readers_(readers), applied_(applied), clock_(clock) {}
 
-  // A short read of level none or weak runs on the calling thread.
+  // A short read of level none runs on the calling thread. So does one of level weak, unless the
+  // leader has no lease, and must first ask a majority.
   void query(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
-  // Whether this node leads, or is as fresh as Query::freshness and freshness_is_strict ask.
+  // Whether this node is known to be as fresh as Query::freshness and freshness_is_strict ask.
   [[nodiscard]] bool is_fresh(Nanos freshness, bool is_strict);
   // Call when no more reads come: passes on the gathered reads, to be refused.
   void stop() {
@@ -91,9 +94,15 @@ class Reads {
   };
 
   [[nodiscard]] Status why_not_confirmed(const Status& why);
-  // For a read of level none that this node is too stale for.
+  // Why this node cannot serve a weak read, even with a lease.
+  [[nodiscard]] Status may_read_weakly();
+  // For a leader without a lease, and a read of level weak or none.
+  void after_confirmation(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
+  // For a read of level none that this follower is too stale for.
   void after_late_commit(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   void linearizable(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
+  // Has `confirmation` confirmed together with those of other reads.
+  void gather(const Waiting& read, std::unique_ptr<raft::Read> confirmation);
   void confirm_gathered();
   void strong(execution::Query query, std::unique_ptr<execution::QuerySink> sink);
   // Proposes one entry for all gathered strong reads.
@@ -123,7 +132,7 @@ class Reads {
   std::atomic<std::uint64_t> failed_confirmations_{0};
   std::atomic<std::int64_t> last_confirmation_ns_{0};
 
-  Gathered<std::unique_ptr<raft::Read>> linearizable_;
+  Gathered<std::unique_ptr<raft::Read>> unconfirmed_;
   Gathered<Waiting> strong_;  // these share an entry
 };
 
