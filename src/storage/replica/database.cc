@@ -34,6 +34,10 @@ class Database::LogForReads final : public Reads::Log {
   bool lags_by_more_than(Nanos age, raft::Index index) override {
     return parts_.staleness.exceeds(age, index, parts_.clock.now());
   }
+  bool is_stalled() override {
+    return !parts_.apply_thread.stalled().ok() ||
+           parts_.staleness.is_log_stalled(parts_.clock.now());
+  }
   bool has_lease(Nanos grace) override { return parts_.consensus.lease().holds(grace); }
   raft::Term applied_term() override { return parts_.machine.now().term; }
 

@@ -26,7 +26,9 @@ void Inbox::hear(raft::RaftId from, BytesView message) {
   if (!content || !(content->is_append || content->is_heartbeat || content->snapshot)) return;
   const raft::Index commit = content->snapshot ? content->snapshot->index
                                                : std::max(content->commit, content->leader_commit);
-  parts_.staleness.heard(commit, parts_.applied.value(), parts_.clock.now());
+  const TimePoint now = parts_.clock.now();
+  parts_.staleness.heard(commit, parts_.applied.value(), now);
+  if (content->is_heartbeat) parts_.staleness.heard_of_log(content->commit, commit, now);
 }
 
 void Inbox::install(snapshot::ReceivedSnapshot received, BytesView message,

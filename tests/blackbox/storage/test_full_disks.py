@@ -122,6 +122,9 @@ def test_follower_reports_its_full_disk(make_member, small_disk):
     def unapplied():
         return value(full, "rqlite_raft_commit_index") - value(full, "rqlite_raft_applied_index")
 
+    def read(freshness):
+        return full.client.query(["SELECT 1"], level="none", freshness=freshness)
+
     assert stalled() == [0, 0, 0]
     ballast = Ballast(small_disk)
     ballast.fill(0)
@@ -129,10 +132,13 @@ def test_follower_reports_its_full_disk(make_member, small_disk):
         assert plain(leader.client, f"full/{n}/{ROW}")
     eventually(lambda: stalled() == [0, 1, 0])
     assert unapplied() > 0
+    eventually(lambda: read("1s").json.get("error") == "stale read")
+    assert "error" not in read("1h").json
     ballast.drop()
     eventually(lambda: stalled() == [0, 0, 0])
     make_member.all.wait_until_equal()
     assert unapplied() == 0
+    assert "error" not in read("5s").json
 
 
 def test_failed_reaping_is_reported(make_member, small_disk):

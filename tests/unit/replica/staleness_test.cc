@@ -35,6 +35,19 @@ TEST_F(StalenessTest, DataIsFreshWhileEverythingIsApplied) {
   EXPECT_FALSE(exceeds(1ns));
 }
 
+TEST_F(StalenessTest, LogStallsOnlyIfItLacksEntriesAndDoesNotGrow) {
+  const auto is_stalled_after = [this](Nanos time, std::uint64_t stored, std::uint64_t commit) {
+    staleness_.heard_of_log(raft::Index(stored), raft::Index(commit), clock_.now());
+    clock_.advance(time);
+    return staleness_.is_log_stalled(clock_.now());
+  };
+  EXPECT_FALSE(is_stalled_after(1h, 5, 5));
+  for (std::uint64_t stored = 5; stored < 10; stored++)
+    EXPECT_FALSE(is_stalled_after(1500ms, stored, 100));
+  EXPECT_TRUE(is_stalled_after(1s, 9, 101));
+  EXPECT_FALSE(is_stalled_after(1s, 10, 101));
+}
+
 TEST_F(StalenessTest, DataIsAsOldAsTheFirstUnappliedEntryIsKnown) {
   commit_ = 6;
   hears(1s);

@@ -117,6 +117,7 @@ class SimNode final : public raft::Transport, private replica::Reads::Log {
   void confirm(std::vector<std::unique_ptr<raft::Read>> reads) override;
   void put_barrier(std::unique_ptr<replica::WriteCallback> callback) override;
   bool lags_by_more_than(Nanos, raft::Index) override { return false; }
+  bool is_stalled() override { return false; }
   bool has_lease(Nanos grace) override { return lease_->holds(grace); }
   raft::Term applied_term() override { return {}; }
 

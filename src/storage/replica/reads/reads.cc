@@ -214,7 +214,9 @@ Reads::Report Reads::report() const {
 bool Reads::is_fresh(Nanos freshness, bool is_strict) {
   if (view_.is_leader()) return log_.has_lease(std::max(freshness, Nanos::zero()));
   if (!view_.in_contact_within(freshness)) return false;
-  return !is_strict || !log_.lags_by_more_than(freshness, applied_.readable());
+  // Contact stands for fresh data only as long as the follower goes on with what it hears.
+  if (!is_strict && !log_.is_stalled()) return true;
+  return !log_.lags_by_more_than(freshness, applied_.readable());
 }
 
 TimePoint Reads::deadline_in(std::chrono::nanoseconds timeout) const {

@@ -36,6 +36,8 @@ class Reads {
     virtual void put_barrier(std::unique_ptr<WriteCallback> callback) = 0;
     // Whether the entries up to `index` may lack one that was committed more than `age` ago.
     [[nodiscard]] virtual bool lags_by_more_than(Nanos age, raft::Index index) = 0;
+    // Whether this node has stopped storing or applying entries, as with a full disk.
+    [[nodiscard]] virtual bool is_stalled() = 0;
     // See raft::Lease::holds().
     [[nodiscard]] virtual bool has_lease(Nanos grace) = 0;
     // The term of the last applied entry. Called on the thread that reports a write as applied.

@@ -14,6 +14,8 @@ constexpr Nanos kSilence = 1s;
 constexpr Nanos kSettles = 500ms;
 // Moments that are closer count as one, the first.
 constexpr Nanos kResolution = 10ms;
+// A slow disk or a large entry holds a log up for less.
+constexpr Nanos kLogStallsAfter = 2s;
 
 }  // namespace
 
@@ -43,6 +45,21 @@ bool Staleness::exceeds(Nanos age, raft::Index applied, TimePoint now) {
   const auto first = std::ranges::find_if(
       unapplied_, [applied](const Known& each) { return each.index > applied; });
   return first != unapplied_.end() && now - first->since > age;
+}
+
+void Staleness::heard_of_log(raft::Index stored, raft::Index commit, TimePoint now) {
+  MutexLock lock(mutex_);
+  if (stored >= commit) {
+    missing_since_.reset();
+  } else if (stored != stored_ || !missing_since_) {
+    missing_since_ = now;
+  }
+  stored_ = stored;
+}
+
+bool Staleness::is_log_stalled(TimePoint now) {
+  MutexLock lock(mutex_);
+  return missing_since_ && now - *missing_since_ > kLogStallsAfter;
 }
 
 }  // namespace rqlite::replica

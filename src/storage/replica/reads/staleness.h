@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <optional>
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
@@ -29,6 +30,13 @@ class Staleness {
   // Whether the data as of `applied` may lack an entry that was committed more than `age` ago.
   [[nodiscard]] bool exceeds(Nanos age, raft::Index applied, TimePoint now) EXCLUDES(mutex_);
 
+  // A heartbeat said at `now` that the log of this node reaches `stored`, of the entries up to
+  // `commit`.
+  void heard_of_log(raft::Index stored, raft::Index commit, TimePoint now) EXCLUDES(mutex_);
+  // Whether the log lacks committed entries, and has not grown for seconds: it has no room for the
+  // next entry, or this node waits for a snapshot.
+  [[nodiscard]] bool is_log_stalled(TimePoint now) EXCLUDES(mutex_);
+
  private:
   // Entries up to `index`, but not up to the previous one's, were known to be committed at `since`.
   struct Known {
@@ -44,6 +52,9 @@ class Staleness {
   // The last silence.
   TimePoint silent_since_ GUARDED_BY(mutex_) = kLongAgo;
   TimePoint silent_until_ GUARDED_BY(mutex_) = kLongAgo;
+  // The end of the log, and since when entries after it are missing; nullopt: none is.
+  raft::Index stored_ GUARDED_BY(mutex_);
+  std::optional<TimePoint> missing_since_ GUARDED_BY(mutex_);
 };
 
 }  // namespace rqlite::replica
