@@ -1,17 +1,24 @@
 #include "common/curl/client.h"
 
 #include <curl/curl.h>
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 #include <system_error>
 
 #include "common/base/check.h"
+#include "common/base/clock.h"
+#include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/curl/aws_signature.h"
+#include "common/curl/stall_watch.h"
 
 namespace rqlite::curl {
 namespace {
@@ -102,6 +109,49 @@ Code code_of(CURLcode code) {
   }
 }
 
+// The sockets that libcurl has open. libcurl 7.88 names that of a request only after its end.
+class Sockets {
+ public:
+  // *this must outlive the connections of `handle`.
+  void follow(CURL* handle) {
+    set(handle, CURLOPT_SOCKOPTFUNCTION, &Sockets::on_open);
+    set(handle, CURLOPT_SOCKOPTDATA, this);
+    set(handle, CURLOPT_CLOSESOCKETFUNCTION, &Sockets::on_close);
+    set(handle, CURLOPT_CLOSESOCKETDATA, this);
+  }
+
+  // Idle connections have none, so these are the bytes of the current request.
+  [[nodiscard]] std::uint64_t unacknowledged_bytes() const {
+    std::uint64_t sum = 0;
+    for (const curl_socket_t socket : open_) {
+      int bytes = 0;
+      if (::ioctl(socket, SIOCOUTQ, &bytes) == 0) sum += static_cast<std::uint64_t>(bytes);
+    }
+    return sum;
+  }
+
+ private:
+  static int on_open(void* self, curl_socket_t socket, curlsocktype /*purpose*/) {
+    static_cast<Sockets*>(self)->open_.insert(socket);
+    return CURL_SOCKOPT_OK;
+  }
+  static int on_close(void* self, curl_socket_t socket) {
+    static_cast<Sockets*>(self)->open_.erase(socket);
+    return ::close(socket);
+  }
+
+  std::set<curl_socket_t> open_;
+};
+
+// No event reports an acknowledgement, so a request with a short stall timeout looks more often.
+int poll_milliseconds(const Request& request) {
+  constexpr Nanos kPollMax = std::chrono::seconds(1);
+  constexpr int kLooksPerTimeout = 8;
+  const Nanos often = request.stall_timeout / kLooksPerTimeout;
+  return static_cast<int>(
+      milliseconds(often > Nanos::zero() ? std::min(often, kPollMax) : kPollMax));
+}
+
 }  // namespace
 
 std::optional<std::string_view> Response::header(std::string_view name) const {
@@ -112,6 +162,7 @@ std::optional<std::string_view> Response::header(std::string_view name) const {
 }
 
 struct Client::Handles {
+  Sockets sockets;
   CURL* easy = curl_easy_init();
   CURLM* multi = curl_multi_init();
   std::atomic<bool> is_cancelled{false};
@@ -134,6 +185,9 @@ class Client::Transfer {
   Status prepare();
   // How the transfer ended, given libcurl's code for it.
   Result<Response> finish(CURLcode code);
+  [[nodiscard]] StallWatch::Seen seen(const Sockets& sockets) const {
+    return {offset_ + received_bytes_, sockets.unacknowledged_bytes(), offset_ == body_size()};
+  }
 
  private:
   void set_tls();
@@ -163,7 +217,8 @@ class Client::Transfer {
   std::string host_;
   char error_[CURL_ERROR_SIZE] = "";
   std::uint64_t offset_ = 0;  // in the request's body
-  Status failed_;             // what a function of the request returned
+  std::uint64_t received_bytes_ = 0;
+  Status failed_;  // what a function of the request returned
   Response response_;
 };
 
@@ -199,10 +254,6 @@ Status Client::Transfer::prepare() {
   set(easy_, CURLOPT_QUICK_EXIT, 1L);  // do not wait for a name lookup that goes on
   set(easy_, CURLOPT_CONNECTTIMEOUT_MS, milliseconds(options_.connect_timeout));
   set(easy_, CURLOPT_TIMEOUT_MS, milliseconds(request_.timeout));
-  if (request_.stall_timeout.count() > 0) {
-    set(easy_, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    set(easy_, CURLOPT_LOW_SPEED_TIME, static_cast<long>(request_.stall_timeout.count()));
-  }
   if (!request_.login.empty()) {
     const std::size_t colon = request_.login.find(':');
     set(easy_, CURLOPT_USERNAME, request_.login.substr(0, colon).c_str());
@@ -322,6 +373,7 @@ std::size_t Client::Transfer::write(const char* from, std::size_t size, std::siz
 }
 
 Status Client::Transfer::take(BytesView piece) {
+  received_bytes_ += piece.size();
   const bool is_success = response_.status >= 200 && response_.status <= 299;
   if (request_.on_piece && is_success) return request_.on_piece(piece);
   if (piece.size() > options_.body_bytes_max - response_.body.size()) {
@@ -339,6 +391,7 @@ std::size_t Client::Transfer::on_header(const char* from, std::size_t size, std:
 }
 
 void Client::Transfer::take_header(std::string_view line) {
+  received_bytes_ += line.size();
   if (line.starts_with("HTTP/")) {  // an interim response may precede
     long status = 0;
     curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
@@ -389,21 +442,27 @@ Result<Response> Client::send(const Request& request) {
   CHECK(request.body.empty() || !request.upload);
   Transfer transfer(handles_->easy, options_, request);
   RETURN_IF_ERROR(transfer.prepare());
+  handles_->sockets.follow(handles_->easy);
   CHECK(curl_multi_add_handle(handles_->multi, handles_->easy) == CURLM_OK);
+  const Clock& clock = system_clock();
+  StallWatch watch(request.stall_timeout, request.relay_time, clock.now());
   std::optional<CURLcode> ended;
-  while (!ended && !handles_->is_cancelled) {
+  while (!handles_->is_cancelled) {
+    // Read first, so that the time in the request's functions does not count as silence.
+    const TimePoint looked = clock.now();
     int running = 0;
     CHECK(curl_multi_perform(handles_->multi, &running) == CURLM_OK);
     int left = 0;
-    if (const CURLMsg* end = curl_multi_info_read(handles_->multi, &left)) {
-      ended = end->data.result;
-    } else {
-      (void)curl_multi_poll(handles_->multi, nullptr, 0, 1000, nullptr);
-    }
+    if (const CURLMsg* end = curl_multi_info_read(handles_->multi, &left)) ended = end->data.result;
+    watch.note(transfer.seen(handles_->sockets), clock.now());
+    if (ended || looked >= watch.deadline()) break;
+    (void)curl_multi_poll(handles_->multi, nullptr, 0, poll_milliseconds(request), nullptr);
   }
   curl_multi_remove_handle(handles_->multi, handles_->easy);
-  if (!ended) return Status(Code::kUnavailable, "cancelled");
-  return transfer.finish(*ended);
+  if (ended) return transfer.finish(*ended);
+  if (handles_->is_cancelled) return Status(Code::kUnavailable, "cancelled");
+  return Status(Code::kDeadline,
+                "the server was silent for " + format_duration(request.stall_timeout));
 }
 
 void Client::cancel() {

@@ -56,8 +56,11 @@ struct Request {
   std::function<void(const Progress&)> on_progress = {};  // called at least once per second
   // For the whole request; 0: no limit.
   std::chrono::nanoseconds timeout{0};
-  // The request fails if it sends and receives nothing for this long; 0: no limit.
-  std::chrono::seconds stall_timeout{0};
+  // The request fails if the server acknowledges and sends nothing for this long; 0: no limit.
+  std::chrono::nanoseconds stall_timeout{0};
+  // Extends `stall_timeout` once the whole body is acknowledged. A proxy acknowledges a body at
+  // once, and may then need this long to pass it on.
+  std::chrono::nanoseconds relay_time{0};
 };
 
 struct Response {

@@ -78,6 +78,13 @@ Result<curl::Response> GcsStorage::send(curl::Request request) {
   return response;
 }
 
+Status GcsStorage::send_delete(std::string url) {
+  const Result<curl::Response> response = exchange({.method = "DELETE", .url = std::move(url)});
+  if (!response.ok()) return response.error();
+  if (is_already_deleted(*response)) return {};
+  return check_status(*response, error_message(response->body));
+}
+
 Result<std::optional<Stored>> GcsStorage::find(const std::string& name) {
   const Result<curl::Response> response = exchange({.url = url(name)});
   if (!response.ok()) return response.error();
@@ -156,10 +163,7 @@ Status GcsStorage::check(const std::string& name, File& content, const Bytes& de
   const bool is_same = to_number(stored_size) == *size && stored_digest == encode_base64(*digest);
   const Result<bool> same = is_same ? true : has_same(*this, name, content);
   if (generation.empty()) return accept(same, {});
-  return accept(same, [&] {
-    return send({.method = "DELETE", .url = url(name) + "?ifGenerationMatch=" + generation})
-        .status();
-  });
+  return accept(same, [&] { return send_delete(url(name) + "?ifGenerationMatch=" + generation); });
 }
 
 Status GcsStorage::get(const std::string& name, const OnPiece& take,
@@ -211,8 +215,6 @@ Result<std::vector<std::string>> GcsStorage::list_folder(const std::string& fold
   return names;
 }
 
-Status GcsStorage::remove(const std::string& name) {
-  return send({.method = "DELETE", .url = url(name)}).status();
-}
+Status GcsStorage::remove(const std::string& name) { return send_delete(url(name)); }
 
 }  // namespace rqlite::backup

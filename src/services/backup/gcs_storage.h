@@ -40,6 +40,7 @@ class GcsStorage final : public Storage {
   Result<curl::Response> exchange(curl::Request request);
   // An error also if the service refuses the request.
   Result<curl::Response> send(curl::Request request);
+  Status send_delete(std::string url);
   // Ok if the storage has the same content, given what it says about the new object. If that is
   // empty, another object is there, which this node may have written in a first attempt.
   Status check(const std::string& name, File& content, const Bytes& description);

@@ -78,10 +78,10 @@ std::string encode_segment(std::string_view text) {
 
 Status check_status(const curl::Response& response, std::string_view text) {
   if (response.status >= 200 && response.status <= 299) return {};
-  const bool may_recover = response.status >= 500 || response.status == 429;
   std::string what = "the server answered " + std::to_string(response.status);
   if (!text.empty()) what.append(": ").append(text);
-  return {may_recover ? Code::kUnavailable : Code::kFailed, std::move(what)};
+  return {is_temporary_status(response.status) ? Code::kUnavailable : Code::kFailed,
+          std::move(what)};
 }
 
 std::optional<WallTime> parse_http_time(std::string_view text) {

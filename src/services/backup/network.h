@@ -45,9 +45,20 @@ inline constexpr std::chrono::seconds kStallPatience = std::chrono::minutes(2);
 // Percent-encodes a value in a query, or one segment of a path: slashes, too.
 std::string encode_segment(std::string_view text);
 
+// Whether a server that answers with this HTTP status may do better later. S3 and Google Cloud
+// Storage answer 409 while another write of the object is under way, which may be an earlier
+// attempt of the same request.
+inline bool is_temporary_status(int status) {
+  return status == 408 || status == 409 || status == 429 || status >= 500;
+}
+
 // Ok for a status of 2xx. Otherwise an error with the status and `text`: kUnavailable if the server
 // may do better later.
 Status check_status(const curl::Response& response, std::string_view text);
+
+// Whether the response to a DELETE says that the object is gone. Google Cloud Storage answers 404
+// if an earlier attempt has deleted it, also through its API for S3.
+inline bool is_already_deleted(const curl::Response& response) { return response.status == 404; }
 
 // Whether a storage says that it has no such object. It answers 403 to those who may not list its
 // objects.

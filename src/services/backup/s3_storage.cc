@@ -155,6 +155,13 @@ Result<curl::Response> S3Storage::send(curl::Request request) {
   return response;
 }
 
+Status S3Storage::send_delete(std::string url, curl::Headers headers) {
+  const Result<curl::Response> response =
+      exchange({.method = "DELETE", .url = std::move(url), .headers = std::move(headers)});
+  if (!response.ok()) return response.error();
+  return is_already_deleted(*response) ? Status() : outcome_of(*response);
+}
+
 Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
   const Result<curl::Response> response = exchange({.method = "HEAD", .url = url(name)});
   if (!response.ok()) return response.error();
@@ -233,8 +240,6 @@ Result<std::string> S3Storage::replace(const std::string& name, const curl::Requ
     const Status status = outcome_of(*response);
     if (status.ok()) return tag_of(*response);
     if (status.code() == Code::kUnavailable && response->status != 501) return status;
-    // Another node is storing its backup at this moment.
-    if (response->status == 409) return replaced_meanwhile();
     const Result<std::optional<Stored>> now = find(name);
     if (!now.ok()) return now.error();
     // Either another node has stored it, or this one, and the first answer was lost.
@@ -282,11 +287,10 @@ Result<S3Storage::Written> S3Storage::put_parts(const std::string& name, File& c
     const std::uint64_t count = digests.size() / std::max<std::size_t>(digest.size(), 1);
     return Written{*tag, to_hex(digest) + "-" + std::to_string(count)};
   }
-  const Result<curl::Response> aborted =
-      send({.method = "DELETE", .url = url(name, "uploadId=" + upload)});
+  const Status aborted = send_delete(url(name, "uploadId=" + upload));
   if (!aborted.ok()) {
     log("uploader", "cannot abort the upload of {}, whose parts stay in the storage: {}", name,
-        aborted.error().text());
+        aborted.text());
   }
   return tag.error();
 }
@@ -329,11 +333,7 @@ Status S3Storage::check(const std::string& name, File& content, std::uint64_t si
   Result<bool> same = to_number(response->header("Content-Length").value_or("")) == size;
   if (*same && tag != written.digest) same = has_same(*this, name, content);
   if (tag != written.tag) return accept(same, {});
-  return accept(same, [&] {
-    return send(
-               {.method = "DELETE", .url = url(name), .headers = {{"If-Match", "\"" + tag + "\""}}})
-        .status();
-  });
+  return accept(same, [&] { return send_delete(url(name), {{"If-Match", "\"" + tag + "\""}}); });
 }
 
 Status S3Storage::get(const std::string& name, const OnPiece& take,
@@ -421,8 +421,6 @@ Result<Bytes> S3Storage::list_page(const std::string& prefix, const std::string&
   return std::move(response->body);
 }
 
-Status S3Storage::remove(const std::string& name) {
-  return send({.method = "DELETE", .url = url(name)}).status();
-}
+Status S3Storage::remove(const std::string& name) { return send_delete(url(name)); }
 
 }  // namespace rqlite::backup

@@ -53,6 +53,7 @@ class S3Storage final : public Storage {
   Result<curl::Response> exchange_as(const AwsKeys& keys, curl::Request& request);
   // An error also if the service refuses the request.
   Result<curl::Response> send(curl::Request request);
+  Status send_delete(std::string url, curl::Headers headers = {});
 
   // The objects in `folder`, which is empty or ends with a slash. With a range, also its
   // subfolders.

@@ -77,6 +77,7 @@ inline std::vector<Result<curl::Response>> failures_that_pass() {
   return {Status(Code::kUnavailable, "connection reset"),
           Status(Code::kDeadline, "timeout"),
           FakeServer::response(408),
+          FakeServer::response(409),
           FakeServer::response(429),
           FakeServer::response(500),
           FakeServer::response(502),

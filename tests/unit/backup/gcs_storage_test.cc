@@ -74,6 +74,12 @@ TEST_F(GcsStorageTest, ADamagedObjectIsDeleted) {
             "DELETE http://h/storage/v1/b/b/o/dir%2Fdb.gz?ifGenerationMatch=112");
 }
 
+TEST_F(GcsStorageTest, DeletingAMissingObjectSucceeds) {
+  replies_ = {FakeServer::response(404), FakeServer::response(403)};
+  EXPECT_TRUE(storage_.remove("db").ok());
+  EXPECT_FALSE(storage_.remove("db").ok());
+}
+
 TEST_F(GcsStorageTest, NewerBackupOfOtherNodeIsKept) {
   replies_ = {FakeServer::response(412), FakeServer::response(200, "{}"),
               FakeServer::response(200, "newer")};

@@ -71,7 +71,7 @@ TEST_F(RetriesTest, OnlySmallRequestsAreRepeatedSoon) {
     send(request);
     std::vector<Nanos> timeouts;
     for (std::size_t i = first; i < server_.seen().size(); i++)
-      timeouts.push_back(server_.seen()[i].request.timeout);
+      timeouts.push_back(server_.seen()[i].request.stall_timeout);
     return timeouts;
   };
   replies_ = {Status(Code::kDeadline, "it hangs")};
@@ -88,14 +88,34 @@ TEST_F(RetriesTest, SlowStorageCostsOneAttempt) {
   const Send slow = [&](const curl::Request& request) -> Result<curl::Response> {
     attempts++;
     const Nanos takes = request.method == "PUT" ? 7s : 0s;
-    clock_.advance(std::min(takes, request.timeout));
-    if (request.timeout < takes) return Status(Code::kDeadline, "timeout");
+    clock_.advance(std::min(takes, request.stall_timeout));
+    if (request.stall_timeout < takes) return Status(Code::kDeadline, "timeout");
     return FakeServer::response(200);
   };
   const Send send = with_retries(slow, clock_, sleeper_);
   for (const char* method : {"PUT", "HEAD", "PUT", "HEAD", "PUT"})
     EXPECT_TRUE(send({.method = method, .url = "u"}).ok());
   EXPECT_EQ(attempts, 6);
+}
+
+TEST_F(RetriesTest, UploadThatMovesHasNoTimeLimit) {
+  replies_ = {FakeServer::response(200)};
+  send({.method = "PUT", .url = "u", .body = Bytes(320'000, 'x')});
+  EXPECT_EQ(server_.seen().back().request.timeout, 0s);
+  EXPECT_EQ(server_.seen().back().request.relay_time, 10s);
+}
+
+TEST_F(RetriesTest, SlowLinkDoesNotDelayTheRepetitionOfTheNextRequest) {
+  Nanos patience{0};
+  const Send slow = [&](const curl::Request& request) -> Result<curl::Response> {
+    patience = request.stall_timeout;
+    clock_.advance(request.relay_time);
+    return FakeServer::response(200);
+  };
+  const Send send = with_retries(slow, clock_, sleeper_);
+  ASSERT_TRUE(send({.method = "PUT", .url = "u", .body = Bytes(320'000, 'x')}).ok());
+  ASSERT_TRUE(send({.method = "PUT", .url = "u"}).ok());
+  EXPECT_EQ(patience, 2s);
 }
 
 TEST_F(RetriesTest, DownloadThatDeliveredDataIsNotRepeated) {

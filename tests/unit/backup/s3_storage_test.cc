@@ -191,10 +191,17 @@ TEST_F(S3StorageTest, NewerBackupOfOtherNodeIsKept) {
   EXPECT_EQ(server_.lines().back(), "GET http://b.h/dir/db.gz") << "it is not deleted";
 }
 
-TEST_F(S3StorageTest, ConcurrentUploadOfOtherNodeWins) {
+TEST_F(S3StorageTest, ConflictIsTemporaryAndKeepsTheCondition) {
   failures_.emplace("PUT2", FakeServer::response(409));
-  EXPECT_EQ(put("hello").text(), "another node has stored a backup there meanwhile");
+  EXPECT_TRUE(is_temporary(put("hello")));
   EXPECT_EQ(server_.seen().size(), 2u);
+}
+
+TEST_F(S3StorageTest, DeletingAMissingObjectSucceeds) {
+  failures_.emplace("DELETE1", FakeServer::response(404));
+  failures_.emplace("DELETE2", FakeServer::response(403));
+  EXPECT_TRUE(storage_->remove("dir/db.gz").ok());
+  EXPECT_FALSE(storage_->remove("dir/db.gz").ok());
 }
 
 TEST_F(S3StorageTest, KeyThatCannotReadReplacesNothing) {

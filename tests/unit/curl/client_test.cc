@@ -109,6 +109,11 @@ TEST_F(CurlClientTest, SaysWhyThereIsNoResponse) {
   EXPECT_EQ(got.status().code(), Code::kDeadline);
 }
 
+TEST_F(CurlClientTest, GivesUpOnASilentServer) {
+  EXPECT_EQ(send({.url = url("/hold"), .stall_timeout = 10ms}).status(),
+            Status(Code::kDeadline, "the server was silent for 10ms"));
+}
+
 TEST_F(CurlClientTest, CanBeCancelled) {
   std::future<Result<Response>> waiting =
       std::async(std::launch::async, [&] { return send({.url = url("/hold")}); });

@@ -137,6 +137,13 @@ void Deployment::disturb(Container& container) {
   was_disturbed_ = true;
   Link& link = container.link();
   const Nanos time = any_time(random_, 1s, 45s);
+  if (random_.chance(0.25)) {
+    // The objects are tiny, so these rates make an upload take from a moment to many seconds.
+    link.bytes_per_second = any_of(random_, std::array{50, 200, 1000});
+    link.slow_until = scheduler::elapsed() + time;
+    return log("test", "for {}, the link of {} carries {} bytes per second", format_duration(time),
+               container.id(), link.bytes_per_second);
+  }
   link.bad_until = scheduler::elapsed() + time;
   link.share = any_of(random_, std::array{0.05, 0.3, 1.0});
   link.fault.reset();
@@ -152,8 +159,10 @@ void Deployment::cut_off(Container& container) {
   was_disturbed_ = true;
   Link& link = container.link();
   const Nanos time = any_time(random_, 12s, 45s);
-  link = {scheduler::elapsed() + time, 1.0,
-          any_of(random_, std::array{Fault::kRefused, Fault::kHangs}), false, link.disturbed_until};
+  link.bad_until = scheduler::elapsed() + time;
+  link.share = 1.0;
+  link.fault = any_of(random_, std::array{Fault::kRefused, Fault::kHangs});
+  link.only_uploads = false;
   log("test", "for {}, {} cannot reach the bucket", format_duration(time), container.id());
 }
 
@@ -165,7 +174,7 @@ void Deployment::end_faults() {
   Nanos last_effect{0};
   for (Container& each : containers_) {
     if (each.life() == Container::Life::kPaused) each.resume();
-    each.link().bad_until = {};
+    each.link().bad_until = each.link().slow_until = {};
     last_effect = std::max(last_effect, each.link().disturbed_until);
   }
   scheduler::sleep(std::max<Nanos>(last_effect - scheduler::elapsed(), 0s) + 2s);

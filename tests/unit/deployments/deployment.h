@@ -52,7 +52,7 @@ class Deployment {
   const bool has_bad_links_ = random_.chance(0.7);
   const bool prunes_soon_ = random_.chance(0.3);
 
-  SimBucket bucket_{random_};
+  SimBucket bucket_{random_, random_.chance(0.5) ? Provider::kAmazon : Provider::kGoogle};
   std::deque<Volume> volumes_;
   std::deque<Container> containers_;
   Ledger ledger_{containers_};

@@ -47,6 +47,15 @@ std::string tag_of(const Bytes& content) {
   return '"' + tag + '"';
 }
 
+// A link that becomes fast again carries the rest at once.
+Nanos transfer_time(const Link& link, std::size_t bytes) {
+  const Nanos slow_for = link.slow_until - scheduler::elapsed();
+  if (slow_for <= 0s) return 0s;
+  const std::int64_t shared_bytes =
+      static_cast<std::int64_t>(bytes) * (link.requests_under_way + 1);
+  return std::min(slow_for, Nanos(1s) * shared_bytes / link.bytes_per_second);
+}
+
 }  // namespace
 
 std::optional<Fault> SimBucket::draw_fault(const curl::Request& request, const Link& link) {
@@ -67,20 +76,46 @@ Result<curl::Response> SimBucket::send(const curl::Request& request, Link& link,
   const auto call = std::make_shared<Call>(Call{request.method, decoded(path), std::string(url),
                                                 response_of(0, body_of(request), request.headers)});
 
+  const TimePoint deadline =
+      request.timeout > 0s ? system_clock().now() + request.timeout : TimePoint::max();
+  // Returns whether the request has lasted for `time`.
+  const auto lasts = [&](Nanos time) {
+    const TimePoint end = system_clock().now() + time;
+    (void)pause.wait([] { return false; }, std::min(end, deadline));
+    return !pause.is_stopped() && end <= deadline;
+  };
+  const auto cut_short = [&] {
+    return pause.is_stopped() ? canceled : Status(Code::kDeadline, "timeout");
+  };
+  // Bytes on a slow link move all the time, so only `timeout` limits their transfer.
+  const auto transfers = [&](const Bytes& body) {
+    const Nanos time = transfer_time(link, body.size());
+    if (time == 0s) return true;
+    link.disturbed_until = std::max(link.disturbed_until, scheduler::elapsed() + time);
+    link.requests_under_way++;
+    const bool is_complete = lasts(time);
+    link.requests_under_way--;
+    return is_complete;
+  };
+  if (!transfers(call->message.body)) return cut_short();
+
   const std::optional<Fault> fault = draw_fault(request, link);
   const Nanos now = scheduler::elapsed();
-  const Nanos delay = any_time(random_, 1s, kDelayMax - 1s);
-  const Nanos arrives = fault == Fault::kArrivesLate ? delay : any_time(random_, 1ms, 30ms);
+  const Nanos delay = any_time(random_, 1s, link.delay_max);
+  const bool is_late = fault == Fault::kArrivesLate || fault == Fault::kTakesEffectSlowly;
+  const Nanos takes_effect = is_late ? delay : any_time(random_, 1ms, 30ms);
   const bool is_slow = fault == Fault::kHangs || fault == Fault::kResponseIsSlow;
-  const Nanos responds = is_slow ? delay : arrives + any_time(random_, 1ms, 30ms);
-  if (fault != Fault::kRefused && fault != Fault::kHangs) arriving_.emplace(now + arrives, call);
+  const Nanos responds = is_slow ? delay : takes_effect + any_time(random_, 1ms, 30ms);
+  call->begins = fault == Fault::kTakesEffectSlowly ? now : now + takes_effect;
+  if (fault != Fault::kRefused && fault != Fault::kHangs)
+    arriving_.emplace(now + takes_effect, call);
   if (fault) link.disturbed_until = std::max(link.disturbed_until, now + responds);
 
-  const Nanos waits = request.timeout > 0s ? std::min(request.timeout, responds) : responds;
-  (void)pause.wait([] { return false; }, system_clock().now() + waits);
+  const Nanos patience =
+      request.stall_timeout > 0s ? request.stall_timeout + request.relay_time : responds;
+  const bool has_response = lasts(std::min(patience, responds)) && responds <= patience;
   catch_up();
-  if (pause.is_stopped()) return canceled;
-  if (waits < responds) return Status(Code::kDeadline, "timeout");
+  if (!has_response || !transfers(call->response.body)) return cut_short();
   if (fault == Fault::kHangs || fault == Fault::kResponseIsLost)
     return Status(Code::kUnavailable, "the connection broke");
   if (request.on_piece && call->response.status == 200)
@@ -98,19 +133,32 @@ void SimBucket::catch_up() {
   while (!arriving_.empty() && arriving_.begin()->first <= scheduler::elapsed()) {
     const std::shared_ptr<Call> call = arriving_.extract(arriving_.begin()).mapped();
     call->response = execute(*call);
-    if (shows_requests && call->method != "GET" && call->method != "HEAD") {
+    if (shows_requests && call->is_write()) {
       log("bucket", "{} {} {}: {}", call->method, call->name,
           call->name.ends_with("owner") ? trimmed(call->message.body) : "", call->response.status);
     }
   }
 }
 
+bool SimBucket::is_busy_with(const std::string& name) const {
+  return std::ranges::any_of(arriving_, [&](const auto& each) {
+    const Call& other = *each.second;
+    return other.name == name && other.is_write() && other.begins < scheduler::elapsed();
+  });
+}
+
 curl::Response SimBucket::execute(const Call& call) {
   if (call.name.empty()) return list(call.query);
+  if (call.is_write() && is_busy_with(call.name)) {
+    if (provider_ == Provider::kGoogle) return response_of(429);
+    if (call.message.header("If-Match") || call.message.header("If-None-Match"))
+      return response_of(409, "<Error><Code>ConditionalRequestConflict</Code></Error>");
+  }
   if (call.method == "PUT") return put(call);
   const auto found = objects_.find(call.name);
   if (call.method == "DELETE") {
-    if (found != objects_.end()) objects_.erase(found);
+    if (found == objects_.end()) return response_of(provider_ == Provider::kGoogle ? 404 : 204);
+    objects_.erase(found);
     return response_of(204);
   }
   CHECK(call.method == "GET" || call.method == "HEAD");
