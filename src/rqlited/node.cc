@@ -552,9 +552,14 @@ Status Node::open_to_all() {
   const auto has_queued_writes = [this] {
     return !queue_->is_idle() || store_->database().applied_index() < queue_->applied_index();
   };
+  const auto has_scrub_found_damage = [this] {
+    const scrub::Scrubber::Report found = services_->scrubber.report();
+    return !found.findings.empty() || !found.damaged.empty() || !found.disputed.empty();
+  };
   restore_.open({*store_, history_.recorder(), [this](bool has) { cluster_->set_has_backup(has); },
                  [this](const std::string& why) { cluster_->hold_back_writes(why); }, refuse_writes,
-                 has_queued_writes, [this] { return queue_->report().dead_letters; }});
+                 has_queued_writes, [this] { return queue_->report().dead_letters; },
+                 has_scrub_found_damage});
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber, history, services_->live_queries});
   return {};

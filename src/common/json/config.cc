@@ -168,14 +168,22 @@ void ConfigObject::allow(std::initializer_list<std::string_view> names) const {
   for (const std::string_view name : names) (void)find(name);
 }
 
-void ConfigObject::warn_of_unknown_keys(std::string_view source) const {
-  if (!object_) return;
+std::vector<std::string> ConfigObject::unknown_keys() const {
+  std::vector<std::string> unknown;
+  if (!object_) return unknown;
   for (const dom::key_value_pair member : *object_) {
     const bool is_known = std::ranges::any_of(asked_->names, [&](const std::string& name) {
       return equal_ignoring_case(member.key, name);
     });
-    if (is_known) continue;
-    warn("rqlited", "{}: {}", source, describe_unknown_key(member.key, asked_->names));
+    if (!is_known) unknown.emplace_back(member.key);
+  }
+  return unknown;
+}
+
+void ConfigObject::warn_of_unknown_keys(std::string_view source) const {
+  if (!object_) return;
+  for (const std::string& key : unknown_keys()) {
+    warn("rqlited", "{}: {}", source, describe_unknown_key(key, asked_->names));
   }
   for (const auto& [name, nested] : asked_->objects) {
     nested.warn_of_unknown_keys(fmt::format("{}, in {}", source, name));

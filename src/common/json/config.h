@@ -53,6 +53,8 @@ class ConfigObject {
 
   // Makes these names known without reading them.
   void allow(std::initializer_list<std::string_view> names) const;
+  // The names of the members that nobody has asked for.
+  [[nodiscard]] std::vector<std::string> unknown_keys() const;
   // Logs a warning for each member that nobody has asked for, also in the objects that object() has
   // returned. Call it after all settings are read. `source` names the file for the operator.
   void warn_of_unknown_keys(std::string_view source) const;

@@ -204,9 +204,10 @@ void ArchiveService::after_backup() {
   publish();
 }
 
-void ArchiveService::prune(backup::Storage& storage, const std::string& name) {
+void ArchiveService::prune(backup::Storage& storage, const std::string& name,
+                           const std::set<std::string>& alone) {
   const Status pruned = archive::prune({storage, bucket_.name()}, deps_.database.version().cluster,
-                                       name, copy_.index, config_.prune_predecessors);
+                                       name, copy_.index, config_.prune_predecessors, alone);
   if (!pruned.ok()) warn("uploader", "cannot delete old archived writes: {}", pruned.text());
 }
 

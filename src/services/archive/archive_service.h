@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -68,7 +69,8 @@ class ArchiveService final : public backup::Archive {
   Result<bool> may_fork(backup::Storage& storage, const std::string& origin,
                         const std::string& other) override;
   void after_backup() override;
-  void prune(backup::Storage& storage, const std::string& name) override;
+  void prune(backup::Storage& storage, const std::string& name,
+             const std::set<std::string>& alone) override;
   Status verify(backup::Storage& storage, const std::string& name, const std::string& path,
                 const Restore& restore) override;
   Status compare_checksums(backup::Storage& storage, const std::string& name) override;

@@ -9,17 +9,24 @@
 namespace rqlite::archive {
 namespace {
 
-// Returns the backups of all clusters.
+// Returns the backups of all clusters, except those in `alone`.
 Result<std::vector<std::string>> prune_folder(const Bucket& bucket, const std::string& cluster,
-                                              const std::string& newest, std::uint64_t index) {
-  const Result<Bucket::Inventory> found = bucket.inventory(cluster);
+                                              const std::string& newest, std::uint64_t index,
+                                              const std::set<std::string>& alone) {
+  Result<Bucket::Inventory> found = bucket.inventory(cluster);
   if (!found.ok()) return found.error();
   if (!std::ranges::binary_search(found->backups, newest)) {
     return Status{Code::kFailed,
                   "the storage does not list " + newest + ", so it may hide other backups"};
   }
   std::uint64_t oldest = index;
-  for (const Object& base : found->bases) oldest = std::min(oldest, base.last);
+  for (const Object& base : found->bases) {
+    if (alone.contains(bucket.backup_of(base))) {
+      found->orphans.push_back(base);
+    } else {
+      oldest = std::min(oldest, base.last);
+    }
+  }
   const Result<std::vector<Object>> segments = bucket.segments(cluster, 0, oldest);
   if (!segments.ok()) return segments.error();
   for (const Object& segment : *segments) {
@@ -29,6 +36,7 @@ Result<std::vector<std::string>> prune_folder(const Bucket& bucket, const std::s
     if (base.last > index || bucket.backup_of(base) > newest) continue;
     RETURN_IF_ERROR(bucket.storage().remove(bucket.path_of(base)));
   }
+  std::erase_if(found->backups, [&](const std::string& name) { return alone.contains(name); });
   return found->backups;
 }
 
@@ -47,8 +55,9 @@ Status prune_links(const Bucket& bucket, const std::set<std::string>& remaining,
 }  // namespace
 
 Status prune(const Bucket& bucket, const std::string& cluster, const std::string& newest,
-             std::uint64_t index, bool with_predecessors) {
-  const Result<std::vector<std::string>> backups = prune_folder(bucket, cluster, newest, index);
+             std::uint64_t index, bool with_predecessors, const std::set<std::string>& alone) {
+  const Result<std::vector<std::string>> backups =
+      prune_folder(bucket, cluster, newest, index, alone);
   if (!backups.ok()) return backups.error();
   const Result<std::vector<Bucket::Pointer>> pointers = bucket.pointers({});
   if (!pointers.ok()) return pointers.error();
@@ -61,7 +70,7 @@ Status prune(const Bucket& bucket, const std::string& cluster, const std::string
     }
     if (each.cluster != cluster && !with_predecessors) continue;
     if (pruned.insert(each.cluster).second) {
-      RETURN_IF_ERROR(prune_folder(bucket, each.cluster, newest, UINT64_MAX).status());
+      RETURN_IF_ERROR(prune_folder(bucket, each.cluster, newest, UINT64_MAX, alone).status());
       RETURN_IF_ERROR(bucket.storage().remove_folder(bucket.folder_of(each.cluster)));
     }
     // Last, so that the next call continues after an interruption.

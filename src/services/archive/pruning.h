@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "common/base/status.h"
@@ -11,8 +12,9 @@ namespace rqlite::archive {
 // Deletes the objects of `cluster` that none of its remaining backups needs. The backup `newest`,
 // which has the entries up to `index`, was just stored; nothing later is deleted. Blocks, and ends
 // at the first error. `with_predecessors`: also those of the other clusters that have lost a
-// backup.
+// backup. The backups in `alone` count as lost, and can then only be restored without writes.
 Status prune(const Bucket& bucket, const std::string& cluster, const std::string& newest,
-             std::uint64_t index, bool with_predecessors = false);
+             std::uint64_t index, bool with_predecessors = false,
+             const std::set<std::string>& alone = {});
 
 }  // namespace rqlite::archive

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,8 +35,10 @@ class Archive {
   virtual Result<bool> is_related(Storage& storage, const std::string& other) = 0;
   // That backup is stored, so the writes after it can follow.
   virtual void after_backup() = 0;
-  // `keep` has deleted backups before the newest one, `name`.
-  virtual void prune(Storage& storage, const std::string& name) = 0;
+  // `keep` has deleted backups before the newest one, `name`. Those in `alone` stay without
+  // their writes.
+  virtual void prune(Storage& storage, const std::string& name,
+                     const std::set<std::string>& alone) = 0;
 
   // Writes the named backup to the file that is being verified, and checks it.
   using Restore = std::function<Status(const std::string& name)>;

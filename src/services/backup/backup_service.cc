@@ -33,9 +33,10 @@ BackupService::BackupService(BackupConfig config, std::unique_ptr<Database> data
       database_(std::move(database)),
       storage_(config_.place, 1, deps.storage),
       pause_(storage_.sleeper()),
-      uploader_(config_, {*database_, storage_.front(), deps.storage.files, clock_, pause_,
-                          deps.origins, deps.scratch_path, deps.forks_path, deps.archive,
-                          deps.storage_owner, deps.recovered_from, deps.name}),
+      uploader_(config_,
+                {*database_, storage_.front(), deps.storage.files, clock_, pause_, deps.origins,
+                 deps.scratch_path, deps.forks_path, deps.archive, deps.storage_owner,
+                 deps.recovered_from, deps.name, [this] { return verifier_.has_failed(); }}),
       verifier_(config_, {*database_,
                           storage_.front(),
                           {deps.storage.files, clock_, pause_},
@@ -90,6 +91,12 @@ void BackupService::serve_archive() {
 
 bool BackupService::await_served(TimePoint deadline) {
   return pause_.wait([this] { return !is_awaited_; }, deadline) || pause_.is_stopped();
+}
+
+std::optional<Verification> BackupService::verification() const {
+  const UploadReport uploads = uploader_.report();
+  if (!uploads.damage.ok()) return Verification{uploads.last_at, uploads.damage};
+  return verifier_.last();
 }
 
 void BackupService::stop() {

@@ -53,8 +53,9 @@ class BackupService {
 
   [[nodiscard]] const BackupConfig& config() const { return config_; }
   [[nodiscard]] UploadReport report() const { return uploader_.report(); }
-  // Of the last backup; nullopt: there was none since the start.
-  [[nodiscard]] std::optional<Verification> verification() const { return verifier_.last(); }
+  // Of the last backup; nullopt: there was none since the start. Damage that the uploader has found
+  // in its copy counts as a failed one.
+  [[nodiscard]] std::optional<Verification> verification() const;
 
  private:
   void run();

@@ -200,6 +200,38 @@ Result<Nanos> read_history(const ConfigObject& from) {
                  format_duration(kHistoryMin));
 }
 
+// A number, which is the tier `last`, or an object with tiers.
+Result<Keep> read_keep(const ConfigObject& from) {
+  if (!from.has("keep")) return Keep();
+  if (std::int64_t last = 0; from.read("keep", last).ok()) {
+    if (last < 1) return invalid("keep must be greater than 0");
+    return Keep{.last = static_cast<std::uint64_t>(last)};
+  }
+  const Result<ConfigObject> tiers = from.object("keep");
+  if (!tiers.ok()) {
+    return invalid(R"(keep must be a number, or tiers such as {"hourly": 48, "daily": 30})");
+  }
+  Keep keep;
+  for (const auto& [name, count] : {std::pair{"last", &keep.last},
+                                    {"hourly", &keep.hourly},
+                                    {"daily", &keep.daily},
+                                    {"weekly", &keep.weekly},
+                                    {"monthly", &keep.monthly},
+                                    {"yearly", &keep.yearly}}) {
+    std::int64_t number = 0;
+    RETURN_IF_ERROR(tiers->read(name, number).with_context("keep"));
+    if (number < 0) return invalid("keep: " + std::string(name) + " must not be negative");
+    *count = static_cast<std::uint64_t>(number);
+  }
+  // A misspelt tier would delete the backups that it was meant to keep.
+  if (const std::vector<std::string> unknown = tiers->unknown_keys(); !unknown.empty()) {
+    return invalid("keep has the unknown tier \"" + unknown.front() +
+                   "\": the tiers are last, hourly, daily, weekly, monthly and yearly");
+  }
+  if (!keep.is_set()) return invalid("keep must have a tier that is greater than 0");
+  return keep;
+}
+
 // What parse_time() ignores, in whole milliseconds.
 std::chrono::milliseconds fraction_in(const std::string& time) {
   const std::size_t dot = time.find('.');
@@ -304,11 +336,9 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   const ConfigObject& object = envelope->object;
   std::string verify;
   bool no_compress = false;
-  std::int64_t keep = 0;
   RETURN_IF_ERROR(object.read("timestamp", config.timestamp));
   RETURN_IF_ERROR(object.read("no_compress", no_compress));
   RETURN_IF_ERROR(object.read("vacuum", config.vacuum));
-  RETURN_IF_ERROR(object.read("keep", keep));
   RETURN_IF_ERROR(object.read("prune_predecessors", config.prune_predecessors));
   RETURN_IF_ERROR(read_duration(object, "stop_timeout", config.stop_timeout));
   RETURN_IF_ERROR(object.read("handover", config.handover));
@@ -319,12 +349,12 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
     return invalid("invalid verify \"" + verify + "\": must be \"restore\"");
   }
   config.verify = !verify.empty();
-  if (object.has("keep")) {
-    if (keep < 1) return invalid("keep must be greater than 0");
-    if (!config.timestamp) return invalid("keep requires timestamp");
-    config.keep = static_cast<std::uint64_t>(keep);
-  }
-  if (config.prune_predecessors && keep == 0) return invalid("prune_predecessors requires keep");
+  const Result<Keep> keep = read_keep(object);
+  if (!keep.ok()) return keep.error();
+  config.keep = *keep;
+  if (keep->is_set() && !config.timestamp) return invalid("keep requires timestamp");
+  if (config.prune_predecessors && !keep->is_set())
+    return invalid("prune_predecessors requires keep");
   const Result<Nanos> history = read_history(object);
   if (!history.ok()) return history.error();
   config.history = *history;

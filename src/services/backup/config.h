@@ -13,6 +13,7 @@
 #include "common/base/result.h"
 #include "common/json/config.h"
 #include "services/backup/encryption.h"
+#include "services/backup/keep.h"
 
 namespace rqlite::backup {
 
@@ -65,7 +66,7 @@ struct BackupConfig {
   bool timestamp = false;  // each backup has a name of its own
   bool compress = true;
   bool vacuum = false;
-  std::uint64_t keep = 0;           // how many backups with time stamps; 0: all
+  Keep keep = {};
   bool prune_predecessors = false;  // `keep` also counts and deletes those of earlier clusters
   std::string replaces = {};        // as in Claim
   bool verify = false;              // regularly restore the last backup, to see whether that works

@@ -58,19 +58,6 @@ std::string_view folder_of(std::string_view name) {
   return slash == std::string_view::npos ? std::string_view() : name.substr(0, slash + 1);
 }
 
-std::vector<std::string> outdated(const std::vector<std::string>& found, std::string_view name,
-                                  std::uint64_t keep, std::string_view verified) {
-  std::vector<std::string> old;
-  for (const std::string& each : found) {
-    if (each != verified && stamp_in(each, name)) old.push_back(each);
-  }
-  // All have the same length, so the order of the names is that of their times. `verified` is one
-  // of those that stay.
-  std::ranges::sort(old);
-  old.resize(old.size() - std::min<std::size_t>(old.size(), keep - 1));
-  return old;
-}
-
 std::optional<std::string> newest_until(const std::vector<std::string>& found,
                                         std::string_view name, WallTime until) {
   std::optional<std::string> newest;

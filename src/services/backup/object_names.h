@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,11 +18,6 @@ std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name
 
 // The folder of `name`, with a slash at its end; empty if it is in none.
 std::string_view folder_of(std::string_view name);
-
-// Which of `found` to delete, so that `keep` backups with time stamps of `name` are left. Never
-// returns `verified`, nor any name that with_stamp() does not make from `name`.
-std::vector<std::string> outdated(const std::vector<std::string>& found, std::string_view name,
-                                  std::uint64_t keep, std::string_view verified);
 
 // The newest of `found` that is a backup of `name` with a time stamp up to `until`.
 std::optional<std::string> newest_until(const std::vector<std::string>& found,

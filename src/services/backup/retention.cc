@@ -10,7 +10,7 @@
 
 namespace rqlite::backup {
 
-Retention::Retention(Storage& storage, std::string name, std::uint64_t keep, bool with_predecessors)
+Retention::Retention(Storage& storage, std::string name, const Keep& keep, bool with_predecessors)
     : storage_(storage),
       name_(std::move(name)),
       keep_(keep),
@@ -27,7 +27,7 @@ Result<std::vector<std::string>> Retention::counted_backups(const std::string& n
   if (!names.ok()) return names.error();
   std::ranges::sort(*names, std::greater());
   std::map<std::string, Version> listed;
-  std::vector<std::string> counted;
+  std::vector<std::string> counted{newest};
   for (const std::string& name : *names) {
     if (!stamp_in(name, name_)) continue;
     if (!versions_.contains(name)) {
@@ -41,7 +41,7 @@ Result<std::vector<std::string>> Retention::counted_backups(const std::string& n
       }
     }
     listed[name] = versions_[name];
-    if (counts(listed[name], name < newest, claim)) counted.push_back(name);
+    if (name != newest && counts(listed[name], name < newest, claim)) counted.push_back(name);
     // This cluster has no backup from before its restore.
     const bool is_origin = std::ranges::count(claim.origins, listed[name]) > 0;
     if (is_origin && name < newest && !with_predecessors_) break;
@@ -50,8 +50,9 @@ Result<std::vector<std::string>> Retention::counted_backups(const std::string& n
   return counted;
 }
 
-Status Retention::delete_outdated(const std::string& newest, const Claim& claim,
-                                  const std::vector<std::string>& spared) {
+Result<std::set<std::string>> Retention::delete_outdated(const std::string& newest,
+                                                         const Claim& claim,
+                                                         const std::vector<std::string>& spared) {
   const Result<std::vector<std::string>> counted = counted_backups(newest, claim);
   if (!counted.ok()) return counted.error();
   if (!versions_.contains(newest)) {
@@ -60,19 +61,33 @@ Status Retention::delete_outdated(const std::string& newest, const Claim& claim,
          "backups",
          newest);
   }
-  for (const std::string& name : outdated(*counted, name_, keep_, newest)) {
-    if (versions_[name].cluster != claim.cluster && std::ranges::count(spared, name) > 0) continue;
-    // What is remembered is good enough for counting, but not for deleting.
-    versions_.erase(name);
-    const Result<std::optional<Stored>> stored = storage_.find(name);
-    if (!stored.ok()) return stored.error();
-    if (!*stored || !counts((*stored)->version, name < newest, claim)) continue;
-    const Status removed = storage_.remove(name);
-    if (removed.ok()) {
-      log("uploader", "deleted the old backup {}", name);
-    } else {
-      log("uploader", "cannot delete the old backup {}: {}", name, removed.text());
-    }
+  std::vector<WallTime> times;
+  for (const std::string& name : *counted) {
+    times.push_back(stamp_in(name, name_).value_or(WallTime()));
+  }
+  const std::vector<Fate> fates = fates_of(times, keep_);
+  std::set<std::string> alone;
+  // The oldest first, so that an interruption leaves no hole among the backups.
+  for (std::size_t i = counted->size() - 1; i > 0; i--) {
+    const std::string& name = (*counted)[i];
+    if (versions_[name].cluster != claim.cluster && std::ranges::contains(spared, name)) continue;
+    if (fates[i] == Fate::kStaysAlone) alone.insert(name);
+    if (fates[i] == Fate::kDeleted) RETURN_IF_ERROR(remove(name, name < newest, claim));
+  }
+  return alone;
+}
+
+Status Retention::remove(const std::string& name, bool is_earlier, const Claim& claim) {
+  // What is remembered is good enough for counting, but not for deleting.
+  versions_.erase(name);
+  const Result<std::optional<Stored>> stored = storage_.find(name);
+  if (!stored.ok()) return stored.error();
+  if (!*stored || !counts((*stored)->version, is_earlier, claim)) return {};
+  const Status removed = storage_.remove(name);
+  if (removed.ok()) {
+    log("uploader", "deleted the old backup {}", name);
+  } else {
+    log("uploader", "cannot delete the old backup {}: {}", name, removed.text());
   }
   return {};
 }

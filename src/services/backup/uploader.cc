@@ -10,6 +10,7 @@
 #include "services/backup/object_names.h"
 #include "services/backup/packing.h"
 #include "services/backup/scratch_writer.h"
+#include "services/backup/sha256.h"
 
 namespace rqlite::backup {
 namespace {
@@ -37,7 +38,7 @@ Uploader::Uploader(BackupConfig config, Dependencies dependencies)
       recipients_id_(config_.encryption.recipients_id()),
       deps_(std::move(dependencies)),
       forks_(read_versions(deps_.files, deps_.forks_path)) {
-  if (config_.keep > 0) {
+  if (config_.keep.is_set()) {
     retention_.emplace(deps_.storage, name_of(config_.place), config_.keep,
                        config_.prune_predecessors);
   }
@@ -67,6 +68,7 @@ bool Uploader::leads() {
   next_look_ = {};
   count([](UploadReport& report) {
     report.is_failing = false;
+    report.damage = {};
     report.complete_at.reset();
   });
   return leads;
@@ -258,15 +260,17 @@ Result<Uploader::Copy> Uploader::copy_once() {
   if (!file.ok()) return file.error();
   // An unlinked file is freed when it is closed, however this process ends.
   const Status removed = deps_.files.remove(path);
-  Sha256 plain;
-  const Result<Seal> seal =
-      removed.ok() ? write_copy(**file, parent_directory(path), plain) : removed;
-  if (seal.ok()) return Copy{std::move(*file), *seal, plain.finish()};
-  free_gently(**file, deps_.clock, deps_.sleeper);
-  return seal.error();
+  Result<Copy> made = removed.ok() ? write_copy(**file, parent_directory(path)) : removed;
+  if (made.ok()) {
+    made->content = std::move(*file);
+  } else {
+    free_gently(**file, deps_.clock, deps_.sleeper);
+  }
+  return made;
 }
 
-Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& plain) {
+Result<Uploader::Copy> Uploader::write_copy(File& to, const std::string& folder) {
+  Sha256 plain;
   ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper}, to, folder);
   Packer packer(config_.compress, writer.waiting);
   RETURN_IF_ERROR(packer.begin(config_.encryption.recipients));
@@ -275,11 +279,16 @@ Result<Seal> Uploader::write_copy(File& to, const std::string& folder, Sha256& p
     RETURN_IF_ERROR(packer.add(piece));
     return writer.write_if_large();
   };
-  RETURN_IF_ERROR(deps_.database.copy(config_.vacuum, take));
+  const Result<Database::Copied> copied =
+      deps_.database.copy({.vacuum = config_.vacuum, .checks = retention_.has_value()}, take);
+  if (!copied.ok()) return copied.error();
   const Result<std::string> sha256 = packer.finish();
   if (!sha256.ok()) return sha256.error();
   RETURN_IF_ERROR(writer.write());
-  return Seal{recipients_id_, *sha256};
+  return Copy{.content = nullptr,
+              .seal = {recipients_id_, *sha256},
+              .plain_sha256 = plain.finish(),
+              .copied = *copied};
 }
 
 Status Uploader::upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last) {
@@ -322,16 +331,41 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
       format_duration(took));
   // First, because a node that stops has little time for its last writes.
   if (deps_.archive != nullptr) deps_.archive->after_backup();
-  if (const Status deleted = delete_outdated(name, claim); !deleted.ok()) {
-    log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
-        deleted.text());
-  }
-  if (deps_.archive != nullptr && prunes()) deps_.archive->prune(deps_.storage, name);
+  if (retention_ && is_sound(name, made.copied.check)) prune(name, claim);
   return {};
 }
 
-Status Uploader::delete_outdated(const std::string& newest, const Claim& claim) {
-  if (!prunes()) return {};
+bool Uploader::is_sound(const std::string& name, const Status& check) {
+  const bool is_damaged = check.code() == Code::kInvalid;
+  if (check.ok() || is_damaged) count([&](UploadReport& report) { report.damage = check; });
+  if (is_damaged) {
+    warn("uploader", "the database is damaged, and so is its backup {}. All older backups stay: {}",
+         name, check.text());
+  } else if (!check.ok()) {
+    log("uploader", "cannot check the backup {}, so all older backups stay: {}", name,
+        check.text());
+  } else if (deps_.has_failed_verification()) {
+    log("uploader", "the last verification has failed, so all older backups stay");
+  } else {
+    return true;
+  }
+  return false;
+}
+
+void Uploader::prune(const std::string& newest, const Claim& claim) {
+  if (deps_.owner() == Owner::kAnother) return;
+  const Result<std::set<std::string>> alone = delete_outdated(newest, claim);
+  if (!alone.ok()) {
+    log("uploader", "cannot list the backups in {}, to delete old ones: {}", place_,
+        alone.error().text());
+  }
+  if (deps_.archive != nullptr && deps_.owner() != Owner::kAnother) {
+    deps_.archive->prune(deps_.storage, newest, alone.ok() ? *alone : std::set<std::string>());
+  }
+}
+
+Result<std::set<std::string>> Uploader::delete_outdated(const std::string& newest,
+                                                        const Claim& claim) {
   if (!config_.prune_predecessors || deps_.archive == nullptr) {
     return retention_->delete_outdated(newest, claim);
   }

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,6 @@
 #include "services/backup/archive.h"
 #include "services/backup/config.h"
 #include "services/backup/retention.h"
-#include "services/backup/sha256.h"
 #include "services/backup/storage.h"
 #include "services/backup/succession.h"
 
@@ -41,9 +41,18 @@ class Database {
   virtual std::uint64_t term_start() = 0;
   // Blocks until a majority has confirmed that this node still leads.
   virtual Status confirm_leadership() = 0;
+  struct CopyOptions {
+    bool vacuum = false;  // the copy has no free pages
+    bool checks = false;  // look for damage in the copy
+  };
+  struct Copied {
+    // Ok if the check has found no damage, or was not asked for. kInvalid: the copy is damaged. Any
+    // other error: the check has not ended.
+    Status check;
+  };
   // Passes a copy of the database to `take`, with everything up to the last version() and perhaps
-  // more. Blocks. `vacuum`: the copy has no free pages.
-  virtual Status copy(bool vacuum, const OnPiece& take) = 0;
+  // more. Blocks.
+  virtual Result<Copied> copy(const CopyOptions& options, const OnPiece& take) = 0;
   // Whether a database could begin with the file at `path`. Blocks. kInvalid: it could not.
   virtual Status check_copy(const std::string& path) = 0;
 
@@ -67,6 +76,8 @@ struct UploadReport {
   WallTime last_at;
   std::chrono::nanoseconds last_took{0};
   bool is_failing = false;  // the last attempt failed
+  // What the check has found in this leader's last backup; ok if nothing.
+  Status damage;
 
   // The newest backup of this cluster in the storage, whichever node has made it.
   bool has_looked = false;  // the storage has said whether there is one
@@ -77,7 +88,8 @@ struct UploadReport {
 };
 
 // Decides whether a backup is due, and makes it. The copy goes to a temporary file first, so that a
-// slow network holds up neither the database nor another try.
+// slow network holds up neither the database nor another try. Only a backup that was checked and
+// found sound takes the place of older ones, so no leader needs to know what an earlier one found.
 //
 // Has no thread: the caller calls check() at each interval, and watch() and serve_archive() often.
 // report() is thread-safe.
@@ -96,6 +108,8 @@ class Uploader {
     std::function<Owner()> owner = [] { return Owner::kUnknown; };
     std::vector<Version> recovered_from = {};  // as in Claim
     std::string name = {};                     // of the database
+    // Whether the last verification has found that a backup cannot be restored.
+    std::function<bool()> has_failed_verification = [] { return false; };
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 
@@ -139,20 +153,26 @@ class Uploader {
     Seal seal;
     std::string plain_sha256;  // these two only for Archive::before_backup()
     bool is_extra = false;
+    Database::Copied copied = {};
   };
   // Tries several times: readers may block a snapshot for a while.
   Result<Copy> copy() EXCLUDES(mutex_);
   Result<Copy> copy_once();
   // Writes the database, compressed and encrypted if configured, to the empty file `to` in
   // `folder`.
-  Result<Seal> write_copy(File& to, const std::string& folder, Sha256& plain);
+  // Returns a Copy without `content`.
+  Result<Copy> write_copy(File& to, const std::string& folder);
   // `claim` is from before the copy: what the database sees later is not in the backup.
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
       EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
       EXCLUDES(mutex_);
-  [[nodiscard]] bool prunes() const { return retention_ && deps_.owner() != Owner::kAnother; }
-  Status delete_outdated(const std::string& newest, const Claim& claim);
+  // Whether the backup `name`, with this outcome of its check, may take the place of older ones.
+  // Logs why not.
+  bool is_sound(const std::string& name, const Status& check) EXCLUDES(mutex_);
+  // Deletes the backups and the archived writes that `keep` does not want.
+  void prune(const std::string& newest, const Claim& claim);
+  Result<std::set<std::string>> delete_outdated(const std::string& newest, const Claim& claim);
   // Stores `made` under `name` if nothing forbids it now. `last` was there before the copy.
   Status store(const std::string& name, const Copy& made, const Claim& claim,
                const std::optional<Stored>& last);

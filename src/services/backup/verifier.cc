@@ -46,6 +46,11 @@ std::optional<Verification> Verifier::last() const {
   return last_;
 }
 
+bool Verifier::has_failed() const {
+  MutexLock lock(mutex_);
+  return last_ && !last_->outcome.ok();
+}
+
 void Verifier::watch() {
   if (deps_.database.leads()) return;
   MutexLock lock(mutex_);

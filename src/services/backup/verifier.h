@@ -53,6 +53,8 @@ class Verifier {
   void check() EXCLUDES(mutex_);
   // Forgets an unusable backup if this node no longer leads: it would not learn of a better one.
   void watch() EXCLUDES(mutex_);
+  // Whether the last verification has found a backup that cannot be restored.
+  [[nodiscard]] bool has_failed() const EXCLUDES(mutex_);
   // Nullopt: there was none since the start.
   [[nodiscard]] std::optional<Verification> last() const EXCLUDES(mutex_);
 

@@ -6,6 +6,7 @@
 
 #include "cluster/peer/peer_protocol.h"
 #include "services/backup/succession.h"
+#include "services/history/recorder.h"
 #include "services/restore/store_copy.h"
 #include "storage/replica/consensus.h"
 #include "storage/replica/data_directory.h"
@@ -72,10 +73,10 @@ std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId me
       context_);
 }
 
-void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
-                             std::function<backup::Owner()> owner) {
+void AutomaticBackups::start(const OpenNode& node, std::function<backup::Owner()> owner) {
   if (!config_) return;
-  if (config_->history > Nanos::zero()) start_archive(store, recorder);
+  replica::Store& store = node.store;
+  if (config_->history > Nanos::zero()) start_archive(node);
   const backup::BackupService::Dependencies dependencies{
       context_.storage(peer::to_text(store.member().raft_id())),
       backup::read_versions(context_.files, store.paths().backup_origins()),
@@ -93,15 +94,17 @@ void AutomaticBackups::start(replica::Store& store, history::Recorder& recorder,
   }
   pause_ = std::make_shared<Pause>(clock_);
   auto started = std::make_shared<backup::BackupService>(
-      *config_, std::make_unique<StoreCopy>(store, pause_, on_copy), dependencies);
+      *config_, std::make_unique<StoreCopy>(node, pause_, on_copy), dependencies);
   MutexLock lock(mutex_);
   service_ = std::move(started);
 }
 
-void AutomaticBackups::start_archive(replica::Store& store, history::Recorder& recorder) {
+void AutomaticBackups::start_archive(const OpenNode& node) {
+  replica::Store& store = node.store;
+  history::Recorder& recorder = node.recorder;
   store_ = &store;
   archive_pause_ = std::make_shared<Pause>(clock_);
-  archived_ = std::make_unique<StoreCopy>(store, archive_pause_);
+  archived_ = std::make_unique<StoreCopy>(node, archive_pause_);
   archive_ = std::make_unique<archive::ArchiveService>(
       *config_, archive::ArchiveService::Dependencies{
                     *archived_,

@@ -10,7 +10,6 @@
 #include "common/base/status.h"
 #include "services/archive/archive_service.h"
 #include "services/backup/backup_service.h"
-#include "services/history/recorder.h"
 #include "services/restore/context.h"
 #include "services/restore/final_upload.h"
 #include "services/restore/handover_service.h"
@@ -30,9 +29,8 @@ class AutomaticBackups final : private FinalUpload {
 
   // Reads the file of -auto-backup, if the options name one, and the keys.
   Status prepare();
-  // Begins the backups that prepare() has found. Both must outlive them, until stop().
-  void start(replica::Store& store, history::Recorder& recorder,
-             std::function<backup::Owner()> owner);
+  // Begins the backups that prepare() has found. `node` must outlive them, until stop().
+  void start(const OpenNode& node, std::function<backup::Owner()> owner);
   // After prepare(). Null without the key "handover".
   [[nodiscard]] std::unique_ptr<HandoverService> make_handover(raft::RaftId member) const;
 
@@ -60,7 +58,7 @@ class AutomaticBackups final : private FinalUpload {
  private:
   // Null: there are no backups.
   [[nodiscard]] std::shared_ptr<backup::BackupService> service() const EXCLUDES(mutex_);
-  void start_archive(replica::Store& store, history::Recorder& recorder);
+  void start_archive(const OpenNode& node);
   Nanos stop_timeout() override { return config_->stop_timeout; }
   bool has_backup() override { return archive_->report().last_index != 0; }
   bool has_acknowledged_writes() override;

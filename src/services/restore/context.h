@@ -62,6 +62,8 @@ struct OpenNode {
   // Whether the node has accepted a queued write that it has not applied.
   std::function<bool()> has_queued_writes;
   std::function<std::uint64_t()> dead_letters = [] { return 0; };
+  // Whether the scrub that this node runs, or has run last, has found damage or a difference.
+  std::function<bool()> has_scrub_found_damage = [] { return false; };
 };
 
 }  // namespace rqlite::restore

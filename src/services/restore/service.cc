@@ -27,7 +27,7 @@ void Service::start() {
   restore_.run(*node_);
   // First, or an overdue backup would be skipped.
   if (handover_ && !context_.stop.stop_requested()) handover_->await_claim();
-  backups_.start(node_->store, node_->recorder,
+  backups_.start(*node_,
                  [this] { return handover_ ? handover_->owner() : backup::Owner::kUnknown; });
 }
 

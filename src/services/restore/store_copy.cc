@@ -56,8 +56,9 @@ Status StoreCopy::confirm_leadership() {
   return confirmed.wait_until(TimePoint::max()).value_or(stopping());
 }
 
-Status StoreCopy::copy(bool vacuum, const backup::OnPiece& take) {
-  return vacuum ? copy_vacuumed(take) : copy_main_file(take);
+Result<StoreCopy::Copied> StoreCopy::copy(const CopyOptions& options, const backup::OnPiece& take) {
+  return options.vacuum ? copy_vacuumed(options.checks, take)
+                        : copy_main_file(options.checks, take);
 }
 
 Status StoreCopy::check_copy(const std::string& path) {
@@ -79,7 +80,7 @@ Status StoreCopy::check_copy(const std::string& path) {
   return *outcome;
 }
 
-Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
+Result<StoreCopy::Copied> StoreCopy::copy_main_file(bool checks, const backup::OnPiece& take) {
   struct Frozen {
     std::unique_ptr<snapshot::FrozenMain> main;
     std::vector<dedup::OutcomeRecord> keys;
@@ -97,10 +98,10 @@ Status StoreCopy::copy_main_file(const backup::OnPiece& take) {
   Result<Frozen> frozen = awaited.wait_until(TimePoint::max()).value_or(stopping());
   if (!frozen.ok()) return frozen.error();
   if (on_copy_) on_copy_(frozen->main->record(), dedup::pack_keys(std::move(frozen->keys)));
-  return read_all(*frozen->main, take);
+  return read_all(*frozen->main, checks, take);
 }
 
-Status StoreCopy::copy_vacuumed(const backup::OnPiece& take) {
+Result<StoreCopy::Copied> StoreCopy::copy_vacuumed(bool checks, const backup::OnPiece& take) {
   const Awaited<Result<std::unique_ptr<File>>> vacuumed(pause_);
   store_.database().on_reader([done = vacuumed.taker(), &store = store_](
                                   const Result<execution::ReaderPool::Reader>& reader) {
@@ -111,19 +112,36 @@ Status StoreCopy::copy_vacuumed(const backup::OnPiece& take) {
   const Result<std::unique_ptr<File>> copy =
       vacuumed.wait_until(TimePoint::max()).value_or(stopping());
   if (!copy.ok()) return copy.error();
-  const Status status = read_all(**copy, take);
+  Result<Copied> copied = read_all(**copy, checks, take);
   free_in_pieces(**copy, [&] { return !pause_->is_stopped(); });
-  return status;
+  return copied;
 }
 
 template <typename Source>
-Status StoreCopy::read_all(Source& source, const backup::OnPiece& take) {
+Result<StoreCopy::Copied> StoreCopy::read_all(Source& source, bool checks,
+                                              const backup::OnPiece& take) {
   const Result<std::uint64_t> size = source.size();
   if (!size.ok()) return size.error();
-  return read_in_pieces(source, 0, *size, kCopyPieceBytes, "the database file",
-                        [&](std::uint64_t, BytesView piece) {
-                          return pause_->is_stopped() ? stopping() : take(piece);
-                        });
+  RETURN_IF_ERROR(read_in_pieces(source, 0, *size, kCopyPieceBytes, "the database file",
+                                 [&](std::uint64_t, BytesView piece) {
+                                   return pause_->is_stopped() ? stopping() : take(piece);
+                                 }));
+  const auto read = [&](std::uint64_t offset, char* to, std::size_t bytes) -> Result<std::size_t> {
+    if (pause_->is_stopped()) return stopping();
+    return source.read(offset, to, bytes);
+  };
+  return Copied{checks ? check({read, *size}) : Status()};
+}
+
+// Comparing the indexes takes ten times as long, and the scrub does that anyway. Once damage is
+// known, only a check that can see all kinds of it may call a copy sound.
+Status StoreCopy::check(const sqlite::FileView& copy) {
+  const bool is_suspect = was_damaged_ || node_.has_scrub_found_damage();
+  Status outcome = sqlite::check_view(
+      copy, is_suspect ? sqlite::CheckDepth::kIndexes : sqlite::CheckDepth::kPages,
+      store_.options().connection.extensions);
+  if (outcome.ok() || outcome.code() == Code::kInvalid) was_damaged_ = !outcome.ok();
+  return outcome;
 }
 
 }  // namespace rqlite::restore

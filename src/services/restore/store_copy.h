@@ -9,11 +9,9 @@
 #include "common/base/pause.h"
 #include "services/backup/storage.h"
 #include "services/backup/uploader.h"
+#include "services/restore/context.h"
 #include "storage/snapshot/snapshot_record.h"
-
-namespace rqlite::replica {
-class Store;
-}  // namespace rqlite::replica
+#include "storage/sqlite/files/view_vfs.h"
 
 namespace rqlite::restore {
 
@@ -23,9 +21,9 @@ class StoreCopy final : public backup::Database {
   // Learns which state a copy without `vacuum` has, and the idempotency keys of that state
   // (dedup/packed_keys.h), before its first piece is read.
   using OnCopy = std::function<void(const snapshot::SnapshotRecord&, Bytes keys)>;
-  // `pause` ends the waits when the node stops. `store` must outlive *this.
-  StoreCopy(replica::Store& store, std::shared_ptr<Pause> pause, OnCopy on_copy = {})
-      : store_(store), pause_(std::move(pause)), on_copy_(std::move(on_copy)) {}
+  // `pause` ends the waits when the node stops. `node` must outlive *this.
+  StoreCopy(const OpenNode& node, std::shared_ptr<Pause> pause, OnCopy on_copy = {})
+      : node_(node), store_(node.store), pause_(std::move(pause)), on_copy_(std::move(on_copy)) {}
 
   bool leads() override;
   backup::Version version() override;
@@ -33,19 +31,23 @@ class StoreCopy final : public backup::Database {
   std::uint64_t seen() override;
   std::uint64_t term_start() override;
   Status confirm_leadership() override;
-  Status copy(bool vacuum, const backup::OnPiece& take) override;
+  Result<Copied> copy(const CopyOptions& options, const backup::OnPiece& take) override;
   Status check_copy(const std::string& path) override;
 
  private:
-  Status copy_main_file(const backup::OnPiece& take);
-  Status copy_vacuumed(const backup::OnPiece& take);
+  Result<Copied> copy_main_file(bool checks, const backup::OnPiece& take);
+  Result<Copied> copy_vacuumed(bool checks, const backup::OnPiece& take);
   // Passes all of `source`, a FrozenMain or a File, to `take`.
   template <typename Source>
-  Status read_all(Source& source, const backup::OnPiece& take);
+  Result<Copied> read_all(Source& source, bool checks, const backup::OnPiece& take);
+  Status check(const sqlite::FileView& copy);
 
+  const OpenNode& node_;
   replica::Store& store_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   const OnCopy on_copy_;
+  // Whether the last check that has ended has found damage.
+  bool was_damaged_ = false;
 };
 
 }  // namespace rqlite::restore

@@ -85,6 +85,29 @@ def test_backup_to_directory_follows_changes(start, backups, home):
     eventually(lambda: done in node.log())
 
 
+def test_keep_deletes_no_sound_backup_for_damaged_ones(start, backups, home):
+    place = home / "place"
+    node = start(*backups.backup(directory(place), timestamp=True, keep={"last": 1}, no_compress=True))
+    node.client.must("CREATE TABLE old AS SELECT value FROM generate_series(1, 20000)", TABLE)
+    wait_until_stored(node)
+    node.stop()
+    sound = max(place.glob("2*_db.sqlite"))
+    content = sound.read_bytes()
+    # A later backup of the same second would have the same name.
+    eventually(lambda: time.strftime("%Y%m%d%H%M%S", time.gmtime()) > sound.name)
+    file = node.data / "db.sqlite"
+    before = file.stat()
+    with file.open("r+b") as database:
+        os.pwrite(database.fileno(), b"\xff" * 512, 10 * 4096)
+    os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+
+    node.start()
+    node.client.must("INSERT INTO foo(name) VALUES('fiona')")
+    eventually(lambda: "the database is damaged" in node.log())
+    assert "rqlite_backup_unusable 1\n" in node.client.send("GET", "/metrics").text
+    assert sound.read_bytes() == content
+
+
 def test_restart_finds_stored_backup_and_other_cluster_does_not_replace_it(start, backups, home):
     place = directory(home / "place")
     node = start(*backups.backup(place, no_compress=True, vacuum=True))

@@ -5,6 +5,8 @@
 namespace rqlite::archive {
 namespace {
 
+using namespace std::chrono_literals;
+
 using PruningTest = ArchiveFixture;
 
 TEST_F(PruningTest, DeletesOnlyWhatNoBackupNeeds) {
@@ -43,6 +45,39 @@ TEST_F(PruningTest, DeletesObjectsOfPredecessorsOnlyIfAskedAndUnneeded) {
     EXPECT_EQ(storage_.objects.contains(old), !is_asked);
   }
   EXPECT_EQ(restored(kept), "Ab");
+}
+
+TEST_F(PruningTest, BackupThatStaysAloneIsRestoredWithoutWrites) {
+  const Object first = back_up("old");
+  const std::string old = archive("a");
+  clock_.advance(1s);
+  const Goal early = this_time();
+  clock_.advance(1s);
+  back_up("A");
+  archive("b");
+  const Goal kept = this_write();
+  archive("c");
+  const Object newest = back_up("C");
+  EXPECT_TRUE(
+      prune(bucket_, "c", bucket_.backup_of(newest), newest.last, false, {bucket_.backup_of(first)})
+          .ok());
+  EXPECT_FALSE(storage_.objects.contains(old));
+  EXPECT_EQ(bucket_.pointers({})->size(), 2u);
+  EXPECT_EQ(restored(early), "old");
+  EXPECT_EQ(restored(kept), "Ab");
+}
+
+TEST_F(PruningTest, WritesAreReplayedAcrossABackupThatATierHasDeleted) {
+  back_up("");
+  archive("a");
+  const Object between = back_up("A");
+  archive("b");
+  const Goal goal = this_write();
+  archive("c");
+  const Object newest = back_up("C");
+  storage_.objects.erase(bucket_.backup_of(between));
+  EXPECT_TRUE(prune(bucket_, "c", bucket_.backup_of(newest), newest.last).ok());
+  EXPECT_EQ(restored(goal), "ab");
 }
 
 // A leader stores a base before its backup, and a deposed leader may prune meanwhile.

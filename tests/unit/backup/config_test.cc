@@ -37,7 +37,7 @@ TEST(BackupConfigTest, HasItsDefaults) {
   EXPECT_FALSE(config->timestamp);
   EXPECT_TRUE(config->compress);
   EXPECT_FALSE(config->vacuum);
-  EXPECT_EQ(config->keep, 0u);
+  EXPECT_FALSE(config->keep.is_set());
   EXPECT_FALSE(config->verify);
   EXPECT_EQ(name_of(config->place), "p/db.gz");
 }
@@ -65,7 +65,7 @@ TEST(BackupConfigTest, TakesAllSettings) {
   EXPECT_TRUE(config->timestamp);
   EXPECT_FALSE(config->compress);
   EXPECT_TRUE(config->vacuum);
-  EXPECT_EQ(config->keep, 3u);
+  EXPECT_EQ(config->keep, Keep{.last = 3});
   EXPECT_EQ(config->replaces, "42");
   EXPECT_TRUE(config->verify);
 }
@@ -225,6 +225,24 @@ TEST(BackupConfigTest, IgnoresInvalidKeysForEncryption) {
   EXPECT_EQ(gcs(key + "/"), "");
   EXPECT_EQ(gcs(key + "/cryptoKeyVersions/1"), "");
   EXPECT_EQ(gcs("projects//locations/l/keyRings/r/cryptoKeys/k"), "");
+}
+
+std::string keeping(const std::string& keep) {
+  return R"("interval":"1m","timestamp":true,"keep":)" + keep + "," + kS3;
+}
+
+TEST(BackupKeepTest, ReadsTiers) {
+  const Result<BackupConfig> config = BackupConfig::parse(
+      object(keeping(R"({"last":1,"hourly":2,"daily":3,"weekly":4,"monthly":5,"yearly":6})")));
+  ASSERT_TRUE(config.ok()) << config.error().text();
+  EXPECT_EQ(config->keep, (Keep{1, 2, 3, 4, 5, 6}));
+}
+
+TEST(BackupKeepTest, RefusesTiersThatItCannotHonor) {
+  for (const char* keep : {R"({"hourly":48,"dayly":30})", R"({"daily":"30"})", R"({"daily":-1})",
+                           R"({"daily":0})", "{}", R"("48")", "[48]"}) {
+    EXPECT_THAT(error_of_backup(keeping(keep)), ::testing::StartsWith("keep")) << keep;
+  }
 }
 
 }  // namespace

@@ -22,13 +22,14 @@ class FakeDatabase final : public Database {
   std::uint64_t seen() override { return now.index + 2; }  // two entries that change nothing
   std::uint64_t term_start() override { return term_began; }
   Status confirm_leadership() override { return of_confirmation; }
-  Status copy(bool vacuum, const OnPiece& take) override {
+  Result<Copied> copy(const CopyOptions& options, const OnPiece& take) override {
     if (failures > 0) {
       failures--;
-      return {Code::kUnavailable, "readers"};
+      return Status(Code::kUnavailable, "readers");
     }
     if (on_copy) on_copy();
-    return take(vacuum ? "vacuumed" : "content");
+    RETURN_IF_ERROR(take(options.vacuum ? "vacuumed" : content));
+    return Copied{options.checks ? of_check : Status()};
   }
   Status check_copy(const std::string& path) override {
     checked = path;
@@ -41,6 +42,8 @@ class FakeDatabase final : public Database {
   std::uint64_t term_began = UINT64_MAX;
   Status of_confirmation;
   int failures = 0;
+  Bytes content = "content";
+  Status of_check;  // of copy()
   std::function<void()> on_copy;
   std::string checked;  // the last copy
   Status of_copy;

@@ -1,13 +1,9 @@
 #include "services/backup/object_names.h"
 
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace rqlite::backup {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 
 const WallTime kNoon = *parse_time("2026-07-05T12:34:56Z");
 
@@ -27,20 +23,6 @@ TEST(ObjectNamesTest, OnlyGeneratedNamesHaveTimestamp) {
 
 const std::vector<std::string> kFound = {"a/20260102000000_db", "a/20260101000000_db", "a/db",
                                          "a/20260103000000_db", "a/20260101000000_other"};
-
-TEST(ObjectNamesTest, TheOldestAreOutdated) {
-  EXPECT_THAT(outdated(kFound, "a/db", 2, "a/20260103000000_db"),
-              ElementsAre("a/20260101000000_db"));
-  EXPECT_THAT(outdated(kFound, "a/db", 1, "a/20260103000000_db"),
-              ElementsAre("a/20260101000000_db", "a/20260102000000_db"));
-  EXPECT_THAT(outdated(kFound, "a/db", 3, "a/20260103000000_db"), IsEmpty());
-  EXPECT_THAT(outdated({}, "a/db", 1, "a/20260103000000_db"), IsEmpty());
-}
-
-TEST(ObjectNamesTest, ABackupThatWasJustVerifiedStaysEvenIfTheClockWentBack) {
-  EXPECT_THAT(outdated(kFound, "a/db", 1, "a/20260101000000_db"),
-              ElementsAre("a/20260102000000_db", "a/20260103000000_db"));
-}
 
 TEST(ObjectNamesTest, TheNewestUpToATimeIsFound) {
   EXPECT_EQ(newest_until(kFound, "a/db", WallTime::max()), "a/20260103000000_db");

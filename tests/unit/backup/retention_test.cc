@@ -18,7 +18,8 @@ class RetentionTest : public ::testing::Test {
   static std::string of_day(int day) { return "2026010" + std::to_string(day) + "000000_db"; }
   Status store(int day) {
     storage_.add(of_day(day), {9, "c"});
-    return retention_.delete_outdated(of_day(day), {"c", 9, 9, {{0, "former"}}, "given up"});
+    return retention_.delete_outdated(of_day(day), {"c", 9, 9, {{0, "former"}}, "given up"})
+        .status();
   }
   std::string days() {
     std::string days;
@@ -28,7 +29,7 @@ class RetentionTest : public ::testing::Test {
 
   CapturedLog log_;
   FakeStorage storage_;
-  Retention retention_{storage_, "db", 2};
+  Retention retention_{storage_, "db", {.last = 2}};
 };
 
 TEST_F(RetentionTest, CountsAndDeletesOnlyBackupsOfItsCluster) {
@@ -83,11 +84,20 @@ TEST_F(RetentionTest, AsksForNoBackupBeforeTheRestoredOne) {
   EXPECT_THAT(storage_.asked, ElementsAre(of_day(4), of_day(3)));
 }
 
+TEST_F(RetentionTest, NamesTheBackupsThatStayWithoutWritesButNoSparedOne) {
+  storage_.add(of_day(1), {1, "forked"});
+  for (const int day : {2, 3, 4}) storage_.add(of_day(day), {5, "c"});
+  Retention retention(storage_, "db", {.last = 2, .daily = 4}, /*with_predecessors=*/true);
+  EXPECT_THAT(*retention.delete_outdated(of_day(4), {"c", 9, 9, {}, ""}, {of_day(1)}),
+              ElementsAre(of_day(2)));
+  EXPECT_EQ(days(), "1234");
+}
+
 TEST_F(RetentionTest, PredecessorsAreEarlierAndNameTheirCluster) {
   storage_.add(of_day(1), {1, ""});
   for (const int day : {2, 3, 4, 6, 7}) storage_.add(of_day(day), {5, std::to_string(day)});
   storage_.add(of_day(5), {9, "c"});
-  Retention retention(storage_, "db", 2, /*with_predecessors=*/true);
+  Retention retention(storage_, "db", {.last = 2}, /*with_predecessors=*/true);
   EXPECT_TRUE(retention.delete_outdated(of_day(5), {"c", 9, 9, {{5, "4"}}, ""}).ok());
   EXPECT_EQ(days(), "14567");
 }

@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
+#include <ranges>
+#include <set>
 
 #include "backup/fake_storage.h"
 #include "common/base/gzip.h"
@@ -35,9 +38,19 @@ class UploaderTest : public ::testing::Test {
     uploader_ = std::make_unique<Uploader>(
         std::move(config),
         Uploader::Dependencies{
-            database_, storage_, files_, clock_, sleeper_, origins_, [] { return "/scratch/1"; },
-            "/scratch/forks", nullptr,
-            [this] { return is_superseded_ ? Owner::kAnother : Owner::kUnknown; }});
+            database_,
+            storage_,
+            files_,
+            clock_,
+            sleeper_,
+            origins_,
+            [] { return "/scratch/1"; },
+            "/scratch/forks",
+            nullptr,
+            [this] { return is_superseded_ ? Owner::kAnother : Owner::kUnknown; },
+            {},
+            {},
+            [this] { return has_failed_verification_; }});
   }
   // Changes the data, and checks a minute later.
   void next() {
@@ -54,6 +67,7 @@ class UploaderTest : public ::testing::Test {
   FakeStorage storage_;
   std::vector<Version> origins_;
   bool is_superseded_ = false;
+  bool has_failed_verification_ = false;
   std::unique_ptr<Uploader> uploader_;
 };
 
@@ -253,7 +267,10 @@ TEST_F(UploaderTest, ReplacesNoBackupWithoutACluster) {
 }
 
 TEST_F(UploaderTest, StoresNothingIfTheListingFails) {
-  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
   storage_.add("20250101000000_db", {900, "another"});
   for (const Code code : {Code::kUnavailable, Code::kDeadline, Code::kFailed}) {
     storage_.list_failure = {code, "down"};
@@ -264,7 +281,10 @@ TEST_F(UploaderTest, StoresNothingIfTheListingFails) {
 }
 
 TEST_F(UploaderTest, KeyThatMayNotListStoresUnderNewNames) {
-  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
   storage_.list_failure = listing_denied({Code::kFailed, "403"});
   next();
   next();
@@ -285,7 +305,10 @@ TEST_F(UploaderTest, BackupOfTheSameSecondIsReplacedOnlyIfItIsTheClustersOwn) {
 }
 
 TEST_F(UploaderTest, BackupThatANewerLeaderStoresDuringTheUploadIsNotDeleted) {
-  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 1});
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
   storage_.on_put = [this] { storage_.add("20260705120030_db", {99, "c"}); };
   uploader_->check();
   EXPECT_THAT(storage_.names(), ElementsAre("20260705120000_db", "20260705120030_db"));
@@ -306,10 +329,93 @@ TEST_F(UploaderTest, CompressesAndVacuums) {
 
 TEST_F(UploaderTest, KeepsTheLastOnesWithStamps) {
   storage_.objects["20200101000000_other"] = "not ours";
-  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true, .keep = 2});
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 2}});
   for (int i = 0; i < 4; i++) next();
   EXPECT_THAT(*storage_.list(),
               ElementsAre("20200101000000_other", "20260705120300_db", "20260705120400_db"));
+}
+
+TEST_F(UploaderTest, DamagedBackupIsStoredAndReportedButDisplacesNoOther) {
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
+  next();
+  database_.of_check = invalid("page 9");
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120100_db", "20260705120200_db"));
+  EXPECT_EQ(uploader_->report().damage.text(), "page 9");
+  database_.of_check = {};
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120300_db"));
+  EXPECT_TRUE(uploader_->report().damage.ok());
+}
+
+TEST_F(UploaderTest, BackupWhoseCheckHasNotEndedDisplacesNoOther) {
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
+  database_.of_check = {Code::kDiskFull, "the copy has ended"};
+  for (int i = 0; i < 2; i++) next();
+  EXPECT_EQ(storage_.names().size(), 2u);
+  EXPECT_TRUE(uploader_->report().damage.ok());
+}
+
+TEST_F(UploaderTest, NothingIsDeletedAfterAFailedVerification) {
+  use({.place = DirectoryConfig{"/srv", "db"},
+       .interval = 1min,
+       .timestamp = true,
+       .keep = {.last = 1}});
+  has_failed_verification_ = true;
+  for (int i = 0; i < 2; i++) next();
+  EXPECT_EQ(storage_.names().size(), 2u);
+}
+
+// Four backups a day, and hourly ones at the end. In June, the leader's disk damages a page. A week
+// later that leader restarts, and later that month another member takes over.
+TEST_F(UploaderTest, YearWithTiersDamageAndFailoverAlwaysHasASoundBackup) {
+  const BackupConfig config{.place = DirectoryConfig{"/srv", "db"},
+                            .interval = 1h,
+                            .timestamp = true,
+                            .compress = false,
+                            .keep = {.hourly = 48, .daily = 30, .monthly = 12}};
+  const auto at = [](const std::string& hour) { return *parse_time(hour + ":30:00Z"); };
+  const auto run_until = [&](const std::string& hour, Nanos apart = 6h) {
+    for (; clock_.wall_now() < at(hour); clock_.advance(apart)) {
+      database_.now.index++;
+      uploader_->check();
+      ASSERT_TRUE(std::ranges::contains(storage_.objects | std::views::values, "content"));
+    }
+  };
+  sleeper_.stop_at(400 * 24h);
+  clock_.set_wall(at("2026-01-01T05"));
+  use(config);
+  run_until("2026-06-01T00");
+  const std::vector<std::string> sound = storage_.names();
+  database_.content = "damaged";
+  database_.of_check = invalid("page 9");
+  run_until("2026-06-08T00");
+  use(config);
+  run_until("2026-06-20T00");
+  EXPECT_THAT(storage_.names(), ::testing::IsSupersetOf(sound));
+  database_.content = "content";
+  database_.of_check = {};
+  use(config);
+  run_until("2026-12-28T00");
+  run_until("2027-01-01T00", 1h);
+
+  using namespace std::chrono;
+  const WallTime newest = at("2026-12-31T23");
+  std::set<std::string> wanted;
+  for (int i = 0; i < 48; i++) wanted.insert(with_stamp("db", newest - hours(i)));
+  for (int i = 0; i < 30; i++) wanted.insert(with_stamp("db", newest - days(i)));
+  for (unsigned i = 1; i <= 12; i++)
+    wanted.insert(with_stamp("db", sys_days(2026y / month(i) / last) + 23h + 30min));
+  EXPECT_THAT(storage_.names(), ::testing::ElementsAreArray(wanted));
 }
 
 TEST_F(UploaderTest, StampIsLaterThanTheLastEvenIfTheClockHasGoneBack) {
@@ -503,7 +609,7 @@ TEST_F(UploaderTest, EncryptedBackupThatCameDuringTheCopyIsNotReplacedByAPlainOn
 TEST_F(UploaderTest, KeepCountsPlainAndEncryptedBackupsAlike) {
   BackupConfig config = encrypting_to("a");
   config.timestamp = true;
-  config.keep = 2;
+  config.keep.last = 2;
   use(config);
   storage_.add("20200101000000_db", {2, "c"});
   storage_.add("20210101000000_db", {3, "c"});

@@ -13,6 +13,7 @@
 #include "fakes/sim_file_system.h"
 #include "fakes/sim_vfs.h"
 #include "fakes/temporary_folder.h"
+#include "services/history/recorder.h"
 #include "storage/command/request.h"
 #include "storage/replica/members/identity.h"
 #include "storage/replica/store.h"

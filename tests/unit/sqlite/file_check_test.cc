@@ -100,6 +100,27 @@ class FileCheckTest : public ::testing::Test {
   const std::string path_ = folder_ + "/db";
 };
 
+// Reading fails from `readable_bytes` on.
+Status check_bytes(const std::string& bytes, std::uint64_t readable_bytes = UINT64_MAX) {
+  const auto read = [&](std::uint64_t offset, char* to, std::size_t size) -> Result<std::size_t> {
+    if (offset >= readable_bytes) return Status(Code::kUnavailable, "stopped");
+    return bytes.copy(to, size, std::min<std::size_t>(offset, bytes.size()));
+  };
+  return check_view({read, bytes.size()}, CheckDepth::kPages);
+}
+
+TEST_F(FileCheckTest, ViewIsCheckedLikeAFile) {
+  std::string bytes = database("PRAGMA journal_mode=WAL;" + kTables +
+                               "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('b');");
+  EXPECT_EQ(check_bytes(bytes).text(), "");
+  bytes.replace(4096, 512, 512, '\xff');
+  EXPECT_EQ(check_bytes(bytes).code(), Code::kInvalid);
+}
+
+TEST_F(FileCheckTest, ViewThatCannotBeReadIsNotDamaged) {
+  EXPECT_EQ(check_bytes(database(kTables), 8192), Status(Code::kUnavailable, "stopped"));
+}
+
 TEST_F(FileCheckTest, ASoundFileIsTaken) {
   for (const char* mode : {"PRAGMA journal_mode=DELETE;", "PRAGMA journal_mode=WAL;"}) {
     for (const char* page :

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -54,14 +55,10 @@ Status invalid_data(std::string_view why) {
 
 // Checks the header and the file size, about which SQLite is lenient: it would read an empty file
 // as an empty database, and pages beyond the end of the file as zeros.
-Status check_header(FileSystem& files, const std::string& path, bool may_be_longer) {
-  Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kReadOnly);
-  if (!file.ok()) return file.error();
+Status check_header(const FileView& file, bool may_be_longer) {
   DatabaseHeader header{};
-  const Result<std::size_t> read = (*file)->read(0, header.data(), header.size());
+  const Result<std::size_t> read = file.read(0, header.data(), header.size());
   if (!read.ok()) return read.error();
-  const Result<std::uint64_t> size = (*file)->size();
-  if (!size.ok()) return size.error();
 
   if (*read == 0) return invalid_data("file is empty");
   const std::string_view magic = kMagic.substr(0, std::min(*read, kMagic.size()));
@@ -86,15 +83,23 @@ Status check_header(FileSystem& files, const std::string& path, bool may_be_long
   // Very old versions do not maintain the number of pages; then only the file's size is known.
   std::uint64_t pages = number_at(header, 28, 4);
   if (pages == 0 || number_at(header, 24, 4) != number_at(header, 92, 4)) {
-    pages = std::max<std::uint64_t>(1, (*size + page - 1) / page);
+    pages = std::max<std::uint64_t>(1, (file.size + page - 1) / page);
   }
-  if (*size < pages * page || (*size > pages * page && !may_be_longer)) {
+  if (file.size < pages * page || (file.size > pages * page && !may_be_longer)) {
     return invalid_data(fmt::format(
         "{}: it has {} bytes, and {} of {} bytes take {}",
-        *size < pages * page ? "file is cut short" : "file is longer than its pages", *size,
+        file.size < pages * page ? "file is cut short" : "file is longer than its pages", file.size,
         pages == 1 ? "1 page" : fmt::format("{} pages", pages), page, pages * page));
   }
   return {};
+}
+
+Status check_header(FileSystem& files, const std::string& path, bool may_be_longer) {
+  const Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kReadOnly);
+  if (!file.ok()) return file.error();
+  const Result<std::uint64_t> size = (*file)->size();
+  if (!size.ok()) return size.error();
+  return check_header({std::bind_front(&File::read, file->get()), *size}, may_be_longer);
 }
 
 // A URI that tells SQLite that the file never changes, so that it takes no locks and looks for no
@@ -237,6 +242,23 @@ Result<Database> open_untrusted(const std::string& path, bool is_written, const 
   return database;
 }
 
+Status check_content(const std::string& path, CheckDepth depth, const char* base_vfs,
+                     const Extensions& extensions) {
+  if (depth == CheckDepth::kHeader) return {};
+  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+  if (!database.ok()) return database.error();
+  sqlite3* const opened = database->get();
+  std::string fault;
+  const int code = find_edited_row(opened, fault);
+  if (code != SQLITE_OK) return status_of_check(opened, code, path);
+  if (!fault.empty()) return invalid_data(fault);
+
+  const Status checked = run_check(
+      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
+  return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
+                                         : checked;
+}
+
 struct IndexRepair {
   std::string name;
   std::string sql;  // builds the index again, or drops it
@@ -309,19 +331,14 @@ bool rebuild_indexes_of_added_functions(FileSystem& files, const std::string& pa
 Status check_file(FileSystem& files, const std::string& path, CheckDepth depth,
                   const char* base_vfs, const Extensions& extensions) {
   RETURN_IF_ERROR(check_header(files, path, depth == CheckDepth::kHeader));
-  if (depth == CheckDepth::kHeader) return {};
-  const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
-  if (!database.ok()) return database.error();
-  sqlite3* const opened = database->get();
-  std::string fault;
-  const int code = find_edited_row(opened, fault);
-  if (code != SQLITE_OK) return status_of_check(opened, code, path);
-  if (!fault.empty()) return invalid_data(fault);
+  return check_content(path, depth, base_vfs, extensions);
+}
 
-  const Status checked = run_check(
-      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
-  return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
-                                         : checked;
+Status check_view(const FileView& view, CheckDepth depth, const Extensions& extensions) {
+  RETURN_IF_ERROR(check_header(view, depth == CheckDepth::kHeader));
+  const ViewVfs vfs(view);
+  const Status checked = check_content("/view", depth, vfs.name(), extensions);
+  return vfs.failure().ok() ? checked : vfs.failure();
 }
 
 }  // namespace rqlite::sqlite

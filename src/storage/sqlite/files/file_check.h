@@ -5,6 +5,7 @@
 #include "common/base/file_system.h"
 #include "common/base/status.h"
 #include "storage/sqlite/extensions.h"
+#include "storage/sqlite/files/view_vfs.h"
 
 namespace rqlite::sqlite {
 
@@ -36,6 +37,9 @@ enum class CheckDepth {
 Status check_file(FileSystem& files, const std::string& path,
                   CheckDepth depth = CheckDepth::kIndexes, const char* base_vfs = nullptr,
                   const Extensions& extensions = {});
+
+// The same for bytes without a path. An error of `view` ends the check, which returns that error.
+Status check_view(const FileView& view, CheckDepth depth, const Extensions& extensions = {});
 
 // Call it before the check of a file from outside, which it may change. libSQL leaves its vector
 // indexes without entries, so SQLite would count no rows in their tables. This fills them, and
