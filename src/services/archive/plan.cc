@@ -87,7 +87,7 @@ Result<Plan> plan_in_cluster(const Bucket& bucket, const Goal& goal, std::string
 // stamp up to the goal, or empty.
 Result<Plan> plan_by_time(const Bucket& bucket, const Bucket::Inventory& found, const Goal& goal,
                           const Result<std::string>& chosen, const std::string& stamped) {
-  // A backup gets its time stamp after the copy, so that of the base may be beyond the goal.
+  // A time stamp is later than the backup's data, so that of the base may be beyond the goal.
   const Object* base = newest_base(found, goal, "");
   Status lacks_base;
   if (!stamped.empty() && (base == nullptr || bucket.backup_of(*base) < stamped)) {

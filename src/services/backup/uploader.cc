@@ -294,14 +294,16 @@ Result<Uploader::Copy> Uploader::write_copy(File& to, const std::string& folder)
 Status Uploader::upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last) {
   const Result<std::uint64_t> size = made.content->size();
   if (!size.ok()) return size.error();
+  // The name tells the time of the data, however long the copy has taken.
+  WallTime stamp = std::chrono::floor<std::chrono::seconds>(made.copied.at);
   if (deps_.archive != nullptr) {
     // The archive needs a name that is used once, with a time after all writes in the backup.
-    const Nanos into_second = deps_.clock.wall_now().time_since_epoch() % 1s;
-    if (!deps_.sleeper.sleep(1s - into_second)) return {Code::kUnavailable, "the node stops"};
+    stamp += 1s;
+    const Nanos wait = std::clamp<Nanos>(stamp - deps_.clock.wall_now(), 0s, 1s);
+    if (!deps_.sleeper.sleep(wait)) return {Code::kUnavailable, "the node stops"};
   }
   const std::string& plain_name = name_of(config_.place);
   // Restores and `keep` go by the order of the names, even if a clock has gone back.
-  WallTime stamp = std::chrono::floor<std::chrono::seconds>(deps_.clock.wall_now());
   const WallTime last_stamp = last ? last->stamp : WallTime();
   if (last_stamp > stamp || (last_stamp == stamp && deps_.archive != nullptr)) {
     stamp = last_stamp + 1s;

@@ -46,6 +46,8 @@ class Database {
     bool checks = false;  // look for damage in the copy
   };
   struct Copied {
+    // When the database had the state of the copy.
+    WallTime at;
     // Ok if the check has found no damage, or was not asked for. kInvalid: the copy is damaged. Any
     // other error: the check has not ended.
     Status check;

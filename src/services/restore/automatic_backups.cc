@@ -94,7 +94,7 @@ void AutomaticBackups::start(const OpenNode& node, std::function<backup::Owner()
   }
   pause_ = std::make_shared<Pause>(clock_);
   auto started = std::make_shared<backup::BackupService>(
-      *config_, std::make_unique<StoreCopy>(node, pause_, on_copy), dependencies);
+      *config_, std::make_unique<StoreCopy>(node, clock_, pause_, on_copy), dependencies);
   MutexLock lock(mutex_);
   service_ = std::move(started);
 }
@@ -104,7 +104,7 @@ void AutomaticBackups::start_archive(const OpenNode& node) {
   history::Recorder& recorder = node.recorder;
   store_ = &store;
   archive_pause_ = std::make_shared<Pause>(clock_);
-  archived_ = std::make_unique<StoreCopy>(node, archive_pause_);
+  archived_ = std::make_unique<StoreCopy>(node, clock_, archive_pause_);
   archive_ = std::make_unique<archive::ArchiveService>(
       *config_, archive::ArchiveService::Dependencies{
                     *archived_,

@@ -97,28 +97,32 @@ Result<StoreCopy::Copied> StoreCopy::copy_main_file(bool checks, const backup::O
       });
   Result<Frozen> frozen = awaited.wait_until(TimePoint::max()).value_or(stopping());
   if (!frozen.ok()) return frozen.error();
+  const WallTime frozen_at = clock_.wall_now();
   if (on_copy_) on_copy_(frozen->main->record(), dedup::pack_keys(std::move(frozen->keys)));
-  return read_all(*frozen->main, checks, take);
+  return read_all(*frozen->main, frozen_at, checks, take);
 }
 
 Result<StoreCopy::Copied> StoreCopy::copy_vacuumed(bool checks, const backup::OnPiece& take) {
   const Awaited<Result<std::unique_ptr<File>>> vacuumed(pause_);
-  store_.database().on_reader([done = vacuumed.taker(), &store = store_](
-                                  const Result<execution::ReaderPool::Reader>& reader) {
+  // Shared, because the reader goes on if the node stops.
+  const auto began = std::make_shared<WallTime>();
+  store_.database().on_reader([done = vacuumed.taker(), &store = store_, &clock = clock_,
+                               began](const Result<execution::ReaderPool::Reader>& reader) {
     if (!reader.ok()) return done(reader.error());
+    *began = clock.wall_now();
     done(sqlite::vacuumed_copy(reader->connection(), store.directory().files(),
                                store.directory().scratch_path()));
   });
   const Result<std::unique_ptr<File>> copy =
       vacuumed.wait_until(TimePoint::max()).value_or(stopping());
   if (!copy.ok()) return copy.error();
-  Result<Copied> copied = read_all(**copy, checks, take);
+  Result<Copied> copied = read_all(**copy, *began, checks, take);
   free_in_pieces(**copy, [&] { return !pause_->is_stopped(); });
   return copied;
 }
 
 template <typename Source>
-Result<StoreCopy::Copied> StoreCopy::read_all(Source& source, bool checks,
+Result<StoreCopy::Copied> StoreCopy::read_all(Source& source, WallTime at, bool checks,
                                               const backup::OnPiece& take) {
   const Result<std::uint64_t> size = source.size();
   if (!size.ok()) return size.error();
@@ -130,7 +134,7 @@ Result<StoreCopy::Copied> StoreCopy::read_all(Source& source, bool checks,
     if (pause_->is_stopped()) return stopping();
     return source.read(offset, to, bytes);
   };
-  return Copied{checks ? check({read, *size}) : Status()};
+  return Copied{at, checks ? check({read, *size}) : Status()};
 }
 
 // Comparing the indexes takes ten times as long, and the scrub does that anyway. Once damage is

@@ -21,9 +21,14 @@ class StoreCopy final : public backup::Database {
   // Learns which state a copy without `vacuum` has, and the idempotency keys of that state
   // (dedup/packed_keys.h), before its first piece is read.
   using OnCopy = std::function<void(const snapshot::SnapshotRecord&, Bytes keys)>;
-  // `pause` ends the waits when the node stops. `node` must outlive *this.
-  StoreCopy(const OpenNode& node, std::shared_ptr<Pause> pause, OnCopy on_copy = {})
-      : node_(node), store_(node.store), pause_(std::move(pause)), on_copy_(std::move(on_copy)) {}
+  // `pause` ends the waits when the node stops. `node` and `clock` must outlive *this.
+  StoreCopy(const OpenNode& node, const Clock& clock, std::shared_ptr<Pause> pause,
+            OnCopy on_copy = {})
+      : node_(node),
+        store_(node.store),
+        clock_(clock),
+        pause_(std::move(pause)),
+        on_copy_(std::move(on_copy)) {}
 
   bool leads() override;
   backup::Version version() override;
@@ -37,13 +42,14 @@ class StoreCopy final : public backup::Database {
  private:
   Result<Copied> copy_main_file(bool checks, const backup::OnPiece& take);
   Result<Copied> copy_vacuumed(bool checks, const backup::OnPiece& take);
-  // Passes all of `source`, a FrozenMain or a File, to `take`.
+  // Passes all of `source`, a FrozenMain or a File, to `take`. It has the state of `at`.
   template <typename Source>
-  Result<Copied> read_all(Source& source, bool checks, const backup::OnPiece& take);
+  Result<Copied> read_all(Source& source, WallTime at, bool checks, const backup::OnPiece& take);
   Status check(const sqlite::FileView& copy);
 
   const OpenNode& node_;
   replica::Store& store_;
+  const Clock& clock_;
   const std::shared_ptr<Pause> pause_;  // shared with callbacks of the store
   const OnCopy on_copy_;
   // Whether the last check that has ended has found damage.

@@ -27,15 +27,17 @@ class FakeDatabase final : public Database {
       failures--;
       return Status(Code::kUnavailable, "readers");
     }
+    const WallTime at = clock == nullptr ? WallTime() : clock->wall_now();
     if (on_copy) on_copy();
     RETURN_IF_ERROR(take(options.vacuum ? "vacuumed" : content));
-    return Copied{options.checks ? of_check : Status()};
+    return Copied{at, options.checks ? of_check : Status()};
   }
   Status check_copy(const std::string& path) override {
     checked = path;
     return of_copy;
   }
 
+  const Clock* clock = nullptr;  // dates the copies
   bool is_leader = true;
   Version now{5, "c"};
   std::optional<Origin> restored;

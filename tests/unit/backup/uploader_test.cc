@@ -31,6 +31,7 @@ class UploaderTest : public ::testing::Test {
   UploaderTest() {
     EXPECT_TRUE(files_.make_directories("/scratch").ok());
     clock_.set_wall(*parse_time("2026-07-05T12:00:00Z"));
+    database_.clock = &clock_;
     use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .compress = false});
   }
 
@@ -416,6 +417,13 @@ TEST_F(UploaderTest, YearWithTiersDamageAndFailoverAlwaysHasASoundBackup) {
   for (unsigned i = 1; i <= 12; i++)
     wanted.insert(with_stamp("db", sys_days(2026y / month(i) / last) + 23h + 30min));
   EXPECT_THAT(storage_.names(), ::testing::ElementsAreArray(wanted));
+}
+
+TEST_F(UploaderTest, StampIsTheTimeOfTheDataAndNotOfTheUpload) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
+  database_.on_copy = [this] { clock_.advance(5min); };
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("20260705120000_db"));
 }
 
 TEST_F(UploaderTest, StampIsLaterThanTheLastEvenIfTheClockHasGoneBack) {
