@@ -222,7 +222,9 @@ Result<Plan> plan_restore(const Bucket& bucket, const backup::RestoreConfig& con
   const Result<std::string> chosen = backup::choose_backup(timed, bucket.storage());
   Result<Plan> alone = chosen.ok() ? Result<Plan>(Plan{*chosen}) : chosen.error();
   if (!chosen.ok() && chosen.error().code() != Code::kFailed) return alone;
-  if (config.history == History::kOff || (!timed.time && !timed.timestamp)) return alone;
+  const bool has_stamps =
+      timed.time || timed.timestamp || (chosen.ok() && *chosen != bucket.name());
+  if (config.history == History::kOff || !has_stamps) return alone;
 
   const Result<Bucket::Inventory> found =
       bucket.inventory_from(timed.time.value_or(WallTime::max()));

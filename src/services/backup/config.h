@@ -89,9 +89,10 @@ struct RestoreConfig {
   std::chrono::nanoseconds timeout = std::chrono::seconds(30);
   bool continue_on_failure = false;
   bool continue_if_missing = false;  // only if the storage lists neither a backup nor an archive
-  // Restore the newest backup with a time stamp up to this time. Nullopt: the one without.
+  // Restore the newest backup up to this time. Nullopt: the newest of all.
   std::optional<WallTime> time;
-  // Without `time`, restore the newest, with or without a stamp: a file of -auto-backup can say so.
+  // The backups are known to have time stamps, as a file of -auto-backup can say. Without this and
+  // `time`, a storage that cannot be listed is taken to have only the configured name.
   bool timestamp = false;
   // Whether the writes that are archived after the backup are replayed.
   enum class History { kIfListed, kOn, kOff };

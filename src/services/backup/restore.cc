@@ -35,16 +35,13 @@ Result<bool> is_newer(Storage& storage, const std::string& name, const std::stri
   return (*plain)->at > std::max((*other)->at, stamp_in(stamped, name).value_or(WallTime()));
 }
 
-// For a restore of exactly the configured name. An error leaves only this hint out.
-void warn_of_newer(Storage& storage, const std::string& name) {
-  const Result<std::optional<std::string>> stamped = last_name(storage, name, true);
-  if (!stamped.ok() || !*stamped) return;
-  if (const Result<bool> is_newest = is_newer(storage, name, **stamped);
-      is_newest.ok() && !*is_newest) {
-    warn("downloader",
-         "restoring {} as configured, although {} is newer: \"time\": \"latest\" selects that one",
-         name, **stamped);
-  }
+// For a storage that has no backup with a time stamp up to `until`. The storage dates an object
+// when its upload ends, so the result has no later writes.
+Result<std::string> newest_unstamped(Storage& storage, const std::string& name, WallTime until) {
+  const Result<std::optional<Stored>> stored = storage.find(name);
+  if (!stored.ok()) return stored.error();
+  if (*stored && (*stored)->at != WallTime() && (*stored)->at <= until) return name;
+  return Status(Code::kFailed, "there is no backup with a time stamp up to " + format_time(until));
 }
 
 // False if another cluster has stored `last` during the download of `name`. The new
@@ -79,7 +76,6 @@ Result<std::optional<Downloaded>> download_once(const RestoreConfig& config, Sto
   const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
   if (!bytes.ok()) return bytes.error();
   const std::string& plain_name = name_of(config.place);
-  if (!config.time && !config.timestamp) warn_of_newer(storage, plain_name);
   const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
   // A cluster that does not know its origin may never store a backup there.
   if (!last.ok() && is_temporary(last.error())) return last.error();
@@ -93,8 +89,14 @@ Result<std::optional<Downloaded>> download_once(const RestoreConfig& config, Sto
 
 Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage) {
   const std::string& name = name_of(config.place);
-  if (!config.time && !config.timestamp) return name;
-  const Result<std::vector<std::string>> found = storage.list();
+  Result<std::vector<std::string>> found = storage.list();
+  if (!found.ok() && !config.time && !config.timestamp) {
+    // A gateway may serve nothing but the configured name. It differs from an outage in that the
+    // listing still fails after the storage has answered for that name.
+    if (const Status asked = storage.find(name).status(); is_temporary(asked)) return asked;
+    found = storage.list();
+    if (!found.ok()) return name;
+  }
   if (!found.ok()) {
     // The right to list the objects is optional for a backup that has exactly this name.
     if (config.time || !is_listing_denied(found.error())) return found.error();
@@ -104,13 +106,15 @@ Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage)
   }
   const std::optional<std::string> newest =
       newest_until(*found, name, config.time.value_or(WallTime::max()));
-  if (!newest) {
-    if (!config.time) return name;
-    const bool is_any = *config.time == WallTime::max();
-    return Status(Code::kFailed, "there is no backup with a time stamp" +
-                                     (is_any ? "" : " up to " + format_time(*config.time)));
+  if (config.time && *config.time != WallTime::max()) {
+    return newest ? *newest : newest_unstamped(storage, name, *config.time);
   }
-  if (config.time || std::ranges::find(*found, name) == found->end()) return *newest;
+  const bool has_plain = std::ranges::contains(*found, name);
+  if (!newest) {
+    if (has_plain || !config.time) return name;
+    return Status(Code::kFailed, "there is no backup with a time stamp");
+  }
+  if (!has_plain) return *newest;
   const Result<bool> prefers_plain = is_newer(storage, name, *newest);
   if (!prefers_plain.ok()) return prefers_plain.error();
   const std::string& chosen = *prefers_plain ? name : *newest;

@@ -159,5 +159,12 @@ TEST_F(PlanTest, AnyBackupOrWriteMeansThatTheBucketIsNotEmpty) {
   EXPECT_FALSE(bucket_.is_empty().ok());
 }
 
+TEST_F(PlanTest, FileWithoutTimestampAlsoGetsTheArchivedWrites) {
+  config_.timestamp = false;
+  back_up("A");
+  archive("b");
+  EXPECT_EQ(restored(), "Ab");
+}
+
 }  // namespace
 }  // namespace rqlite::archive

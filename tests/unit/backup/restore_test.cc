@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "common/base/gzip.h"
-#include "fakes/captured_log.h"
 #include "fakes/fake_clock.h"
 #include "fakes/fake_sleeper.h"
 #include "fakes/sim_file_system.h"
@@ -31,6 +30,7 @@ class FakeObjects final : public Storage {
   }
   Status remove(const std::string&) override { return {}; }
   Result<std::vector<std::string>> list() override {
+    if (!can_list) return Status(Code::kUnavailable, "the response is no list of objects");
     if (!list_failure.ok()) return std::exchange(list_failure, Status());
     std::vector<std::string> names;
     for (const auto& [name, content] : objects) names.push_back(name);
@@ -53,6 +53,7 @@ class FakeObjects final : public Storage {
   std::map<std::string, Stored> descriptions;  // by default, the index is the size
   int failures = 0;     // how many more downloads break off after the first byte
   Status list_failure;  // of the next list()
+  bool can_list = true;
   std::function<void()> on_get = [] {};
 };
 
@@ -109,7 +110,7 @@ TEST_F(RestoreTest, ChoosesByTime) {
   EXPECT_EQ(last_, (Version{6, "c"})) << "the second one";
   EXPECT_EQ(fetch(parse_time("2025-01-01T12:00:00Z")),
             "there is no backup with a time stamp up to 2025-01-01T12:00:00Z");
-  EXPECT_EQ(fetch(), "not found");
+  EXPECT_EQ(fetch(), "second");
 }
 
 TEST_F(RestoreTest, BeginsAgainIfAnotherClusterStoresABackupMeanwhile) {
@@ -153,12 +154,26 @@ TEST_F(RestoreTest, TimestampConfigFindsNewestBackupWithOrWithoutStamp) {
   EXPECT_EQ(with_named({}, "2026-01-03T00:00:00Z"), "named") << "somebody has put it there";
 }
 
-TEST_F(RestoreTest, WarnsIfTheConfiguredNameIsNotTheNewestBackup) {
-  CapturedLog log;
+TEST_F(RestoreTest, TakesTheNewestBackupWhateverTheFileSaysOfTimeStamps) {
   storage_.objects = {{"db", "old"}, {"20260101000000_db", "newer"}};
+  EXPECT_EQ(fetch(), "newer");
+  storage_.objects["db"] = "the newest";
+  EXPECT_EQ(fetch(WallTime::max()), "the newest");
+}
+
+TEST_F(RestoreTest, ConfiguredNameNeedsNoListingButWaitsOutAnOutage) {
+  storage_.objects = {{"db", "old"}, {"20260101000000_db", "newer"}};
+  storage_.can_list = false;
   EXPECT_EQ(fetch(), "old");
-  EXPECT_THAT(log.lines(),
-              ::testing::ElementsAre(::testing::HasSubstr("20260101000000_db is newer")));
+  storage_.can_list = true;
+  storage_.list_failure = {Code::kUnavailable, "the server answered 503"};
+  EXPECT_EQ(fetch(), "newer");
+}
+
+TEST_F(RestoreTest, TimeBeforeAllStampsSelectsTheConfiguredName) {
+  storage_.objects = {{"db", "old"}, {"20260103000000_db", "newer"}};
+  storage_.descriptions["db"].at = *parse_time("2026-01-01T00:00:00Z");
+  EXPECT_EQ(fetch(parse_time("2026-01-02T00:00:00Z")), "old");
 }
 
 TEST_F(RestoreTest, ReadsItsConfiguration) {
