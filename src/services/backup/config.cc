@@ -352,8 +352,11 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   const Result<Keep> keep = read_keep(object);
   if (!keep.ok()) return keep.error();
   config.keep = *keep;
-  if (keep->is_set() && !config.timestamp) return invalid("keep requires timestamp");
-  if (config.prune_predecessors && !keep->is_set())
+  config.has_daily_copies = !config.timestamp && !keep->is_set();
+  // Without time stamps, only the backup itself can be kept, which turns the daily copies off.
+  if (!config.timestamp && config.keep == Keep{.last = 1}) config.keep = {};
+  if (config.keep.is_set() && !config.timestamp) return invalid("keep requires timestamp");
+  if (config.prune_predecessors && !config.keep.is_set())
     return invalid("prune_predecessors requires keep");
   const Result<Nanos> history = read_history(object);
   if (!history.ok()) return history.error();

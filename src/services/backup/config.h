@@ -73,7 +73,8 @@ struct BackupConfig {
   std::chrono::nanoseconds history{0};  // between two uploads of new writes; 0: there are none
   // For completing the archive at a stop. Kubernetes kills a process after 30 s by default.
   std::chrono::nanoseconds stop_timeout = std::chrono::seconds(20);
-  bool handover = false;  // see archive::Handover
+  bool handover = false;          // see archive::Handover
+  bool has_daily_copies = false;  // see DailyCopies
 
   // From flags, because an earlier release would ignore such keys and store plain text.
   Encryption encryption = {};

@@ -148,6 +148,7 @@ Status DirectoryStorage::put(const std::string& name, File& content, const Versi
     return status;
   }
   RETURN_IF_ERROR(deps_.files.sync_directory(config_.dir));
+  if (std::ranges::contains(daily_names(config_.name), name)) return {};
   return deps_.files.replace_file(path(kDescription), description);
 }
 

@@ -42,6 +42,7 @@ class DirectoryStorage final : public Storage {
   Result<std::optional<Stored>> find(const std::string& name) override;
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override;
+  Status check_space(std::uint64_t bytes) override;
   Result<std::vector<std::string>> list() override;
   Result<std::vector<std::string>> list_in(const std::string& folder,
                                            const NameRange& range) override;
@@ -56,7 +57,6 @@ class DirectoryStorage final : public Storage {
 
  private:
   Status make_directory();
-  Status check_space(std::uint64_t bytes);
 
   [[nodiscard]] std::string path(const std::string& name) const { return config_.dir + "/" + name; }
   Status copy(File& content, const std::string& to);

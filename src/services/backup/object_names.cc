@@ -53,6 +53,12 @@ std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name
   return parse_stamp(stamped.substr(0, kStampDigits));
 }
 
+std::array<std::string, 2> daily_names(std::string_view name) {
+  const std::string_view folder = folder_of(name);
+  name.remove_prefix(folder.size());
+  return {fmt::format("{}daily-1_{}", folder, name), fmt::format("{}daily-2_{}", folder, name)};
+}
+
 std::string_view folder_of(std::string_view name) {
   const std::size_t slash = name.rfind('/');
   return slash == std::string_view::npos ? std::string_view() : name.substr(0, slash + 1);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,9 @@ namespace rqlite::backup {
 std::string with_stamp(std::string_view name, WallTime time);
 // The time in `stamped`, if it is such a name of the backup `name`.
 std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name);
+
+// Those of its two daily copies: "backups/daily-1_db.gz" and "backups/daily-2_db.gz".
+std::array<std::string, 2> daily_names(std::string_view name);
 
 // The folder of `name`, with a slash at its end; empty if it is in none.
 std::string_view folder_of(std::string_view name);

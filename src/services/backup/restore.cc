@@ -38,9 +38,18 @@ Result<bool> is_newer(Storage& storage, const std::string& name, const std::stri
 // For a storage that has no backup with a time stamp up to `until`. The storage dates an object
 // when its upload ends, so the result has no later writes.
 Result<std::string> newest_unstamped(Storage& storage, const std::string& name, WallTime until) {
-  const Result<std::optional<Stored>> stored = storage.find(name);
-  if (!stored.ok()) return stored.error();
-  if (*stored && (*stored)->at != WallTime() && (*stored)->at <= until) return name;
+  const auto [first_copy, second_copy] = daily_names(name);
+  std::string newest;
+  WallTime newest_at;
+  for (const std::string& each : {name, first_copy, second_copy}) {
+    const Result<std::optional<Stored>> stored = storage.find(each);
+    if (!stored.ok()) return stored.error();
+    const WallTime at = stored->value_or(Stored()).at;
+    if (at <= newest_at || at > until) continue;
+    newest = each;
+    newest_at = at;
+  }
+  if (!newest.empty()) return newest;
   return Status(Code::kFailed, "there is no backup with a time stamp up to " + format_time(until));
 }
 
@@ -76,7 +85,8 @@ Result<std::optional<Downloaded>> download_once(const RestoreConfig& config, Sto
   const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
   if (!bytes.ok()) return bytes.error();
   const std::string& plain_name = name_of(config.place);
-  const Result<std::optional<Stored>> last = last_backup(storage, plain_name, *name != plain_name);
+  const Result<std::optional<Stored>> last =
+      last_backup(storage, plain_name, stamp_in(*name, plain_name).has_value());
   // A cluster that does not know its origin may never store a backup there.
   if (!last.ok() && is_temporary(last.error())) return last.error();
   if (!last.ok() || !*last) return std::optional(Downloaded{*bytes, std::nullopt});

@@ -85,6 +85,9 @@ class Storage {
   virtual Status put(const std::string& name, File& content, const Version& version,
                      const std::optional<Stored>& replaced) = 0;
 
+  // kDiskFull if the storage is known to lack space for this many more bytes.
+  virtual Status check_space(std::uint64_t /*bytes*/) { return {}; }
+
   // The names in the folder of the configured name. See also listing_denied().
   virtual Result<std::vector<std::string>> list() = 0;
 

@@ -42,6 +42,8 @@ Uploader::Uploader(BackupConfig config, Dependencies dependencies)
     retention_.emplace(deps_.storage, name_of(config_.place), config_.keep,
                        config_.prune_predecessors);
   }
+  if (config_.has_daily_copies)
+    daily_copies_.emplace(deps_.storage, name_of(config_.place), deps_.clock);
 }
 
 UploadReport Uploader::report() const {
@@ -231,17 +233,19 @@ Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stor
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
   }
-  Result<Copy> made = copy();
+  const bool displaces = retention_ || (daily_copies_ && daily_copies_->is_due());
+  Result<Copy> made = copy(/*checks=*/displaces);
   if (!made.ok()) return made.error();
   made->is_extra = is_extra;
+  made->displaces = displaces;
   const Status status = upload(*made, claim, last.ok() ? *last : std::nullopt);
   free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
 }
 
-Result<Uploader::Copy> Uploader::copy() {
+Result<Uploader::Copy> Uploader::copy(bool checks) {
   for (int attempt = 1;; attempt++) {
-    Result<Copy> made = copy_once();
+    Result<Copy> made = copy_once(checks);
     if (made.ok()) {
       count([](UploadReport& report) { report.copies++; });
       return made;
@@ -254,13 +258,13 @@ Result<Uploader::Copy> Uploader::copy() {
   }
 }
 
-Result<Uploader::Copy> Uploader::copy_once() {
+Result<Uploader::Copy> Uploader::copy_once(bool checks) {
   const std::string path = deps_.scratch_path();
   Result<std::unique_ptr<File>> file = deps_.files.open(path, FileSystem::Open::kCreateOrTruncate);
   if (!file.ok()) return file.error();
   // An unlinked file is freed when it is closed, however this process ends.
   const Status removed = deps_.files.remove(path);
-  Result<Copy> made = removed.ok() ? write_copy(**file, parent_directory(path)) : removed;
+  Result<Copy> made = removed.ok() ? write_copy(**file, parent_directory(path), checks) : removed;
   if (made.ok()) {
     made->content = std::move(*file);
   } else {
@@ -269,7 +273,7 @@ Result<Uploader::Copy> Uploader::copy_once() {
   return made;
 }
 
-Result<Uploader::Copy> Uploader::write_copy(File& to, const std::string& folder) {
+Result<Uploader::Copy> Uploader::write_copy(File& to, const std::string& folder, bool checks) {
   Sha256 plain;
   ScratchWriter writer({deps_.files, deps_.clock, deps_.sleeper}, to, folder);
   Packer packer(config_.compress, writer.waiting);
@@ -280,7 +284,7 @@ Result<Uploader::Copy> Uploader::write_copy(File& to, const std::string& folder)
     return writer.write_if_large();
   };
   const Result<Database::Copied> copied =
-      deps_.database.copy({.vacuum = config_.vacuum, .checks = retention_.has_value()}, take);
+      deps_.database.copy({.vacuum = config_.vacuum, .checks = checks}, take);
   if (!copied.ok()) return copied.error();
   const Result<std::string> sha256 = packer.finish();
   if (!sha256.ok()) return sha256.error();
@@ -333,7 +337,11 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
       format_duration(took));
   // First, because a node that stops has little time for its last writes.
   if (deps_.archive != nullptr) deps_.archive->after_backup();
-  if (retention_ && is_sound(name, made.copied.check)) prune(name, claim);
+  if (!made.displaces || !is_sound(name, made.copied.check)) return {};
+  if (retention_) prune(name, claim);
+  if (daily_copies_) {
+    daily_copies_->store(*made.content, {claim.changed, claim.cluster, made.seal, claim.database});
+  }
   return {};
 }
 

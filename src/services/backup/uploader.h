@@ -15,6 +15,7 @@
 #include "common/base/pause.h"
 #include "services/backup/archive.h"
 #include "services/backup/config.h"
+#include "services/backup/daily_copies.h"
 #include "services/backup/retention.h"
 #include "services/backup/storage.h"
 #include "services/backup/succession.h"
@@ -156,14 +157,16 @@ class Uploader {
     std::string plain_sha256;  // these two only for Archive::before_backup()
     bool is_extra = false;
     Database::Copied copied = {};
+    // Whether older backups may be deleted or replaced for this one, which was checked for that.
+    bool displaces = false;
   };
   // Tries several times: readers may block a snapshot for a while.
-  Result<Copy> copy() EXCLUDES(mutex_);
-  Result<Copy> copy_once();
+  Result<Copy> copy(bool checks) EXCLUDES(mutex_);
+  Result<Copy> copy_once(bool checks);
   // Writes the database, compressed and encrypted if configured, to the empty file `to` in
   // `folder`.
   // Returns a Copy without `content`.
-  Result<Copy> write_copy(File& to, const std::string& folder);
+  Result<Copy> write_copy(File& to, const std::string& folder, bool checks);
   // `claim` is from before the copy: what the database sees later is not in the backup.
   Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
       EXCLUDES(mutex_);
@@ -184,6 +187,7 @@ class Uploader {
   const std::string recipients_id_;
   const Dependencies deps_;
   std::optional<Retention> retention_;  // nullopt: all backups stay
+  std::optional<DailyCopies> daily_copies_;
 
   bool leads_ = false;
   bool is_scheduled_ = false;     // this leader has learnt when its first backup is due

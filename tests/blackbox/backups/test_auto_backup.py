@@ -9,7 +9,7 @@ import signal
 import ssl
 import time
 from contextlib import closing
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -74,7 +74,10 @@ def test_backup_to_directory_follows_changes(start, backups, home):
     about = json.loads((place / "METADATA.json").read_text())
     assert about["id"] == node.client.status("auto_backups.last_index")
     assert about["name"] == str(place / "db.sqlite")
-    assert sorted(os.listdir(place)) == [".db.sqlite.json", "METADATA.json", "db.sqlite"]
+    node.await_log("stored the daily copy daily-1_db.sqlite")
+    assert sorted(os.listdir(place)) == [
+        ".daily-1_db.sqlite.json", ".db.sqlite.json", "METADATA.json", "daily-1_db.sqlite", "db.sqlite"]
+    assert json.loads((place / "METADATA.json").read_text()) == about
     assert re.fullmatch(r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ",
                         node.client.status("auto_backups.last_upload_time"))
     assert "rqlite_backups_total 1\n" in node.client.send("GET", "/metrics").text
@@ -83,6 +86,20 @@ def test_backup_to_directory_follows_changes(start, backups, home):
     assert uploader["total_upload_bytes"] == (place / "db.sqlite").stat().st_size
     done = f"completed auto upload of {uploader['last_upload_bytes']} B to dir:{place}"
     eventually(lambda: done in node.log())
+
+
+def test_backup_from_before_a_mistake_outlasts_the_next_one(start, backups, home):
+    place = directory(home / "place")
+    node = start(*backups.backup(place))
+    node.client.must(f"{TABLE}; INSERT INTO foo(name) VALUES('fiona')")
+    node.await_log("stored the daily copy")
+    before = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    node.client.must("DROP TABLE foo")
+    wait_until_stored(node)
+    node.stop()
+
+    restored = start(*backups.restore(place, time=before))
+    assert restored.client.column("SELECT name FROM foo") == ["fiona"]
 
 
 def test_keep_deletes_no_sound_backup_for_damaged_ones(start, backups, home):

@@ -238,6 +238,15 @@ TEST(BackupKeepTest, ReadsTiers) {
   EXPECT_EQ(config->keep, (Keep{1, 2, 3, 4, 5, 6}));
 }
 
+TEST(BackupKeepTest, DailyCopiesAreMadeWithoutTimestampAndKeep) {
+  const auto has_copies = [](const std::string& keys) {
+    return BackupConfig::parse(object(R"("interval":"1m",)" + keys + kS3))->has_daily_copies;
+  };
+  EXPECT_TRUE(has_copies(""));
+  EXPECT_FALSE(has_copies(R"("keep":1,)"));
+  EXPECT_FALSE(has_copies(R"("timestamp":true,)"));
+}
+
 TEST(BackupKeepTest, RefusesTiersThatItCannotHonor) {
   for (const char* keep : {R"({"hourly":48,"dayly":30})", R"({"daily":"30"})", R"({"daily":-1})",
                            R"({"daily":0})", "{}", R"("48")", "[48]"}) {

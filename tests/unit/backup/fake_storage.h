@@ -57,8 +57,8 @@ class FakeStorage final : public Storage {
     asked.push_back(name);
     if (!find_failure.ok()) return find_failure;
     if (!objects.contains(name)) return std::optional<Stored>();
-    return std::optional(
-        Stored{versions[name], std::to_string(versions[name].index), false, stored_at});
+    return std::optional(Stored{versions[name], std::to_string(versions[name].index), false,
+                                times.contains(name) ? times[name] : stored_at});
   }
   Status put(const std::string& name, File& content, const Version& version,
              const std::optional<Stored>& replaced) override {
@@ -67,6 +67,7 @@ class FakeStorage final : public Storage {
     Bytes bytes(*content.size(), '\0');
     EXPECT_EQ(*content.read(0, bytes.data(), bytes.size()), bytes.size());
     add(name, version, bytes);
+    if (clock != nullptr) times[name] = clock->wall_now();
     if (on_put) on_put();
     return {};
   }
@@ -81,6 +82,9 @@ class FakeStorage final : public Storage {
     std::vector<std::string> paths = names();
     for (std::string& path : paths) path = path.substr(0, path.find('/', folder.size()));
     return range.select(paths, folder);
+  }
+  Status check_space(std::uint64_t bytes) override {
+    return bytes <= free_bytes ? Status() : Status(Code::kDiskFull, "full");
   }
   Status remove(const std::string& name) override {
     objects.erase(name);
@@ -106,7 +110,10 @@ class FakeStorage final : public Storage {
   int listed_folders = 0;
   Status find_failure;
   Status list_failure;
-  WallTime stored_at;  // of all objects
+  WallTime stored_at;            // of all objects that are not in `times`
+  const Clock* clock = nullptr;  // if set, put() adds to `times`
+  std::map<std::string, WallTime> times;
+  std::uint64_t free_bytes = UINT64_MAX;
   std::function<void()> on_put;
   std::map<std::string, Bytes> objects;
   std::map<std::string, Version> versions;

@@ -176,6 +176,17 @@ TEST_F(RestoreTest, TimeBeforeAllStampsSelectsTheConfiguredName) {
   EXPECT_EQ(fetch(parse_time("2026-01-02T00:00:00Z")), "old");
 }
 
+TEST_F(RestoreTest, TimeSelectsADailyCopyAndTheClusterContinuesTheBackup) {
+  storage_.objects = {{"db", "third"}, {"daily-1_db", "second"}, {"daily-2_db", "first"}};
+  storage_.descriptions["daily-2_db"].at = *parse_time("2026-01-01T00:00:00Z");
+  storage_.descriptions["daily-1_db"].at = *parse_time("2026-01-02T00:00:00Z");
+  storage_.descriptions["db"] = {{9, "c"}, "", false, *parse_time("2026-01-03T00:00:00Z")};
+  EXPECT_EQ(fetch(parse_time("2026-01-01T12:00:00Z")), "first");
+  EXPECT_EQ(fetch(parse_time("2026-01-02T12:00:00Z")), "second");
+  EXPECT_EQ(last_, (Version{9, "c"}));
+  EXPECT_EQ(fetch(), "third");
+}
+
 TEST_F(RestoreTest, ReadsItsConfiguration) {
   const Environment environment = [](const std::string& name) {
     return name.starts_with("AWS_") ? std::nullopt : std::optional(name + "!");

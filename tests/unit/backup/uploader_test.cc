@@ -426,6 +426,20 @@ TEST_F(UploaderTest, StampIsTheTimeOfTheDataAndNotOfTheUpload) {
   EXPECT_THAT(storage_.names(), ElementsAre("20260705120000_db"));
 }
 
+TEST_F(UploaderTest, OnlyASoundBackupThatWasStoredBecomesADailyCopy) {
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .has_daily_copies = true});
+  storage_.add("db", {3, "another"});
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("db"));
+  storage_.objects.clear();
+  database_.of_check = invalid("page 9");
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("db"));
+  database_.of_check = {};
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("daily-1_db", "db"));
+}
+
 TEST_F(UploaderTest, StampIsLaterThanTheLastEvenIfTheClockHasGoneBack) {
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .timestamp = true});
   storage_.add("20300101000000_db", {3, "c"});
