@@ -1,6 +1,7 @@
 // How a node stops, and what Drain asks of it.
 #include <chrono>
 #include <cstdlib>
+#include <string>
 #include <utility>
 
 #include "api/http/admin/status.h"
@@ -8,6 +9,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/node.h"
+#include "rqlited/start/announcements.h"
 #include "storage/replica/store.h"
 
 namespace rqlite::rqlited {
@@ -18,9 +20,22 @@ using namespace std::chrono_literals;
 // Time to tell clients that another node did not answer.
 constexpr auto kLastResponseTimeout = 500ms;
 
+// systemd kills a service 90 s into its stop, whatever the operator has allowed the node. So the
+// node asks for those 90 s on top of the two waits that the operator can set.
+void ask_for_stop_time(Nanos for_queue, Nanos for_archive) {
+  const auto micros = [](Nanos time) { return std::chrono::ceil<std::chrono::microseconds>(time); };
+  const std::chrono::microseconds total = micros(for_queue) + micros(for_archive) + 90s;
+  notify_service_manager("EXTEND_TIMEOUT_USEC=" + std::to_string(total.count()));
+}
+
 }  // namespace
 
 bool Node::stop(bool leaves) {
+  if (leaves) {
+    const auto backups = restore_.backup_report();
+    ask_for_stop_time(options_.queue_drain_timeout,
+                      backups && backups->archive ? backups->config.stop_timeout : 0s);
+  }
   return stop({.queue_timeout = options_.queue_drain_timeout,
                .leaves = leaves && options_.raft_cluster_remove_shutdown,
                .must_leave = has_started_,

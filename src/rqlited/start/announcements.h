@@ -54,7 +54,7 @@ void say_role(const Options& options, bool votes);
 // What is left in the queue after a stop.
 void say_what_is_left(const queue::WriteQueue::Left& left);
 
-// Sends the state of the service, "READY=1" or "STOPPING=1", to the service manager, as described
+// Sends the state of the service, such as "READY=1", to the service manager, as described
 // in sd_notify(3). `socket` is the value of NOTIFY_SOCKET; if it is empty, there is no one to tell.
 // Returns whether the message was sent.
 bool notify_service_manager(const std::string& socket, std::string_view state);

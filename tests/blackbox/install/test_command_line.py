@@ -316,6 +316,20 @@ def test_service_manager_is_notified_of_readiness_and_stop(make_node, is_abstrac
         assert node.wait() == 0
 
 
+def test_service_manager_is_asked_for_the_time_that_a_stop_may_take(make_node, home):
+    settings = home / "backup.json"
+    settings.write_text(json.dumps({
+        "type": "file", "interval": "1h", "timestamp": True, "history": "1s", "stop_timeout": "5m",
+        "sub": {"dir": str(home / "backups"), "name": "db"}}))
+    node = make_node("-auto-backup", str(settings), "-write-queue-drain-timeout", "2m")
+    with launched_as_service(node) as manager:
+        assert manager.recv(100) == b"READY=1"
+        node.signal(signal.SIGTERM)
+        assert manager.recv(100) == b"STOPPING=1"
+        assert manager.recv(100) == b"EXTEND_TIMEOUT_USEC=510000000"
+        assert node.wait() == 0
+
+
 def test_reload_of_the_service_keeps_a_node_without_credentials_running(make_node):
     unit = (ROOT / "packaging/debian/rqlite.rqlited.service").read_text()
     node = make_node()
