@@ -349,7 +349,7 @@ bool Uploader::is_sound(const std::string& name, const Status& check) {
   const bool is_damaged = check.code() == Code::kInvalid;
   if (check.ok() || is_damaged) count([&](UploadReport& report) { report.damage = check; });
   if (is_damaged) {
-    warn("uploader", "the database is damaged, and so is its backup {}. All older backups stay: {}",
+    warn("uploader", "the database is corrupt, and so is its backup {}. All older backups stay: {}",
          name, check.text());
   } else if (!check.ok()) {
     log("uploader", "cannot check the backup {}, so all older backups stay: {}", name,

@@ -120,7 +120,7 @@ def test_keep_deletes_no_sound_backup_for_damaged_ones(start, backups, home):
 
     node.start()
     node.client.must("INSERT INTO foo(name) VALUES('fiona')")
-    eventually(lambda: "the database is damaged" in node.log())
+    eventually(lambda: "the database is corrupt" in node.log())
     assert "rqlite_backup_unusable 1\n" in node.client.send("GET", "/metrics").text
     assert sound.read_bytes() == content
 
