@@ -142,7 +142,7 @@ class StoreClusterTest : public ::testing::Test {
   // The same as the backup with which the cluster begins.
   Status restore(Peer& peer, int rows) {
     return send_database(peer, rows, [](DataDirectory* to, const std::string& path, auto done) {
-      to->restore(path, sqlite::CheckDepth::kIndexes, "", std::move(done));
+      to->restore(path, sqlite::CheckDepth::kIndexes, "", "", std::move(done));
     });
   }
   template <typename Send>
