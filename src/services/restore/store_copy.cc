@@ -98,7 +98,10 @@ Result<StoreCopy::Copied> StoreCopy::copy_main_file(bool checks, const backup::O
   Result<Frozen> frozen = awaited.wait_until(TimePoint::max()).value_or(stopping());
   if (!frozen.ok()) return frozen.error();
   const WallTime frozen_at = clock_.wall_now();
-  if (on_copy_) on_copy_(frozen->main->record(), dedup::pack_keys(std::move(frozen->keys)));
+  if (on_copy_) {
+    on_copy_(frozen->main->record(),
+             dedup::pack_keys(dedup::without_rows(std::move(frozen->keys))));
+  }
   return read_all(*frozen->main, frozen_at, checks, take);
 }
 

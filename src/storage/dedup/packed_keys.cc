@@ -1,6 +1,8 @@
 #include "storage/dedup/packed_keys.h"
 
+#include <algorithm>
 #include <ranges>
+#include <string>
 
 #include "storage/command/result.h"
 
@@ -19,6 +21,22 @@ Bytes pack_keys(std::vector<OutcomeRecord> records, std::size_t results_bytes_ma
     record = make_record(outcome);
   }
   return frames_of(records);
+}
+
+std::vector<OutcomeRecord> without_rows(std::vector<OutcomeRecord> records) {
+  const auto has_rows = [](const command::StatementResult& each) { return each.rows != nullptr; };
+  for (OutcomeRecord& record : records) {
+    KeptOutcome outcome = read_record(*record).value();
+    const command::RequestResult result = command::decode_result(outcome.result).value();
+    // The session of a script has the rows of its temporary tables.
+    if (result.session.empty() && std::ranges::none_of(result.statements, has_rows)) continue;
+    const Bytes fact = command::encode_result(
+        {.statements = {},
+         .error = std::string(result.ok() ? command::kResultsNotKept : result.first_error())});
+    outcome.result = fact;
+    record = make_record(outcome);
+  }
+  return records;
 }
 
 std::optional<std::vector<OutcomeRecord>> unpack_keys(BytesView packed, raft::Index index) {

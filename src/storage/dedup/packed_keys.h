@@ -21,6 +21,10 @@ inline constexpr std::size_t kPackedResultsBytesMax = 16 << 20;
 Bytes pack_keys(std::vector<OutcomeRecord> records,
                 std::size_t results_bytes_max = kPackedResultsBytesMax);
 
+// Replaces each result that has rows by the fact that its request was executed. A key may stay for
+// years, so it would carry rows that a user has erased into every later backup.
+std::vector<OutcomeRecord> without_rows(std::vector<OutcomeRecord> records);
+
 // The records for RequestKeys::restore(); nullopt if `packed` is malformed. Each key gets `index`,
 // because the indexes of another cluster's log mean nothing in this one.
 std::optional<std::vector<OutcomeRecord>> unpack_keys(BytesView packed, raft::Index index = {});

@@ -44,6 +44,25 @@ TEST_F(PackedKeysTest, OnlyOldAndLargeResultsAreLeftOut) {
   EXPECT_TRUE(restored("new and large").ok());
 }
 
+TEST_F(PackedKeysTest, KeysOfABackupHaveNoRows) {
+  add("counts", 0);
+  add("session", 10);
+  command::RequestResult returning;
+  auto& rows = returning.statements.emplace_back().rows = std::make_unique<command::Rows>();
+  rows->columns = rows->types = {"text"};
+  rows->count = 1;
+  ASSERT_TRUE(rows->add({.type = sqlite::ValueType::kText, .bytes = "erased"}));
+  old_.add("rows", {}, returning, raft::Index(9001));
+  old_.commit();
+  EXPECT_TRUE(pack_keys(old_.records()).contains("erased"));
+  const Bytes packed = pack_keys(without_rows(old_.records()));
+  EXPECT_FALSE(packed.contains("erased"));
+  ASSERT_TRUE(restored_.replace_keys(packed, {}));
+  EXPECT_EQ(restored("counts").statements.at(0).last_insert_id, 7);
+  EXPECT_TRUE(restored("session").has_lost_results());
+  EXPECT_TRUE(restored("rows").has_lost_results());
+}
+
 TEST_F(PackedKeysTest, TruncatedKeysAreRefused) {
   add("k", 0);
   const Bytes packed = pack_keys(old_.records());
