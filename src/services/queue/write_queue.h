@@ -78,6 +78,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   void when_safe(std::uint64_t number, Spooler::OnSettled then) {
     may_acknowledge(number) ? then(true) : spooler_->when_settled(number, std::move(then));
   }
+  [[nodiscard]] bool has_spool() const { return spool_.is_enabled(); }
   // Calls `then` once a power cut cannot lose the requests that may_acknowledge() has confirmed. It
   // must not block. If the queue stops first, only their waiters are called.
   void when_synced(Spooler::OnSynced then) {

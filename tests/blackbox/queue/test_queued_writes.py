@@ -11,7 +11,7 @@ import pytest
 from figures import value
 from node import eventually
 from pause import paused
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, has_timed_out, lines, run_threads
+from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, has_timed_out, in_background, lines, run_threads
 from tables import BAYS, CREW
 from waiting import overtaking_queued_write
 
@@ -424,6 +424,17 @@ def test_spool_is_synced_before_a_timeout_is_reported(start_pausable, path, body
         before = value(node, "rqlite_queue_spool_syncs_total")
         assert node.client.send("POST", path + "wait&timeout=20ms", body).status == status
         assert value(node, "rqlite_queue_spool_syncs_total") == before + 1
+
+
+def test_wait_outlasts_its_timeout_while_the_request_is_only_in_memory(start_pausable):
+    node = start_pausable(*MEMORY_ONLY)
+    with paused(node):
+        waiting, replies = in_background(lambda: node.new_client().queue([[INSERT, "a"]], "wait", timeout="1ms"))
+        eventually(lambda: node.client.queue_report()["in_flight"] == 1)
+        assert node.client.queue([], "wait", timeout="50ms").status == 408
+        assert not replies
+    waiting.join()
+    assert re.fullmatch(ACCEPTED, replies[0].text)
 
 
 def test_timeout_is_408_if_a_repetition_stores_nothing(start_pausable):

@@ -67,6 +67,11 @@ class QueuedWrite : public std::enable_shared_from_this<QueuedWrite> {
 
   // Any thread may call these.
   void refuse(const Status& why) const;
+  // Whether a response may say that the request is queued. A node without a spool says that, too,
+  // but not to a client that has asked for more with `wait`.
+  [[nodiscard]] bool is_safe_in_queue(std::uint64_t number) const {
+    return queue_.may_acknowledge(number) && (!client_.waits || queue_.has_spool());
+  }
   void report_timeout(std::uint64_t number, bool is_safe);
   void respond(QueuedOutcome outcome);
   // Waits until the request's dead letter, if it has one, would survive a crash.
@@ -119,7 +124,7 @@ class QueuedWrite::OutcomeWaiter final : public queue::Waiter {
     write_->respond(
         {.state = command::may_be_stored(why) ? QueuedState::kInDoubt : QueuedState::kAbandoned,
          .number = number,
-         .is_safe = write_->queue_.may_acknowledge(number),
+         .is_safe = write_->is_safe_in_queue(number),
          .effect = command::effect_of(why),
          .result = {.statements = {}, .error = why.text()}});
   }
@@ -186,7 +191,7 @@ void QueuedWrite::on_timeout() {
   is_late_ = true;
   // The queue itself ends a wait for capacity.
   if (number_ == 0) return;
-  const bool is_safe = queue_.may_acknowledge(number_);
+  const bool is_safe = is_safe_in_queue(number_);
   const std::optional<int> status = queued_status(client_, QueuedState::kQueued, is_safe);
   if (!status) return;
   if (!client_.waits || *status == 408) return report_timeout(number_, is_safe);
