@@ -34,7 +34,7 @@ CLOSE = "Connection: close"
     ("GET", "/db/execute", 405),
     ("GET", "/nowhere", 404),
     ("OPTIONS", "/nowhere", 200),
-    ("GET", "/nodes?timeout=x", 400),
+    ("GET", "/status?timeout=x", 400),
 ])
 def test_every_routed_response_has_the_fixed_headers(client, method, path, status):
     reply = client.send(method, path)

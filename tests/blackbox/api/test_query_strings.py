@@ -32,7 +32,7 @@ def test_invalid_query_string_is_refused_on_any_path(client, method, path, query
 @pytest.mark.parametrize("query", ["timeout=0", "timeout=-0", "timeout=1h30m", "timeout=%2B1.5h",
                                    "timeout=.5s", "timeout=-1s", "timeout=1%C2%B5s", "retries=-3",
                                    "retries=%2B3", "unknown=x", "", "&&",
-                                   "TIMEOUT=x", "Q", "=", "==x&=", "trailing_logs=x"])
+                                   "TIMEOUT=x", "Q", "=", "==x&="])
 def test_valid_query_strings_are_accepted(client, query):
     assert client.send("GET", f"/db/query?q=SELECT%201&{query}").status == 200
 

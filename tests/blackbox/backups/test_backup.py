@@ -42,7 +42,6 @@ def names(database):
     ("?vacuum", "delete", b"\x01\x01"),
     ("?fmt=Binary&fmt=sql", "wal", b"\x02\x02"),
     ("?noleader", "wal", b"\x02\x02"),
-    ("?tables=nope", "wal", b"\x02\x02"),
 ])
 def test_binary_backup_has_all_acknowledged_writes(crew, home, query, journal_mode, versions):
     reply = backup(crew, query)

@@ -146,7 +146,7 @@ def test_database_file_is_recognized_by_its_header(crew):
 
 
 def test_other_parameters_than_response_format_are_ignored(crew, home):
-    flags = ("associative", "transaction", "blob_array", "noparse", "queue", "wait")
+    flags = ("associative", "blob_array", "noparse", "queue", "wait")
     assert load(crew, "UPDATE crew SET name='kim' WHERE id=1 RETURNING id, name", *flags).text == (
         '{"results":[{"columns":["id","name"],"types":["integer","text"],"values":[[1,"kim"]]}]}')
     text = "INSERT INTO crew(name) VALUES('ben'); nonsense"

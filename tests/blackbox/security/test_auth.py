@@ -92,7 +92,7 @@ def test_every_response_has_www_authenticate(guarded):
     for method, path, who, status in [("GET", "/status", {}, 401),
                                       ("GET", "/status", basic("root", "pw"), 200),
                                       ("GET", "/nowhere", {}, 404), ("OPTIONS", "/x", {}, 200),
-                                      ("GET", "/x?q", {}, 400)]:
+                                      ("GET", "/status?q", {}, 400)]:
         reply = ask(guarded, method, path, who)
         assert reply.status == status
         assert reply.headers["Www-Authenticate"] == (

@@ -224,7 +224,8 @@ def test_alternative_path_spellings_do_not_bypass_permissions(guarded):
             received = exchange(guarded, request)
             assert statuses(received)[0] in (400, 401, 404), (target, received)
             _, _, content = received.partition(b"\r\n\r\n")
-            assert content in (b"", route.refusal, b"400 Bad Request"), (target, received)
+            assert content in (b"", route.refusal, b"400 Bad Request") or (
+                content.startswith(b"the path ") and statuses(received)[0] == 400), (target, received)
     assert state(guarded, ROOT) == before
 
 

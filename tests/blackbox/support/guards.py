@@ -33,8 +33,8 @@ ROUTES = [
     Route("POST", "/db/rows/t", ["execute"], JSON),
     Route("GET", "/db/query?q=SELECT%201", ["query"], JSON),
     Route("POST", "/db/query", ["query"], JSON),
-    # These get status 400, because a stream would never end.
-    *(Route(method, "/db/watch?freshness=1s", ["query"], JSON) for method in ("GET", "POST")),
+    # These get status 400, because they have no statements. A stream would never end.
+    *(Route(method, "/db/watch", ["query"], JSON) for method in ("GET", "POST")),
     Route("POST", "/db/request", ["query", "execute"], JSON),
     Route("POST", "/db/script", ["query", "execute"], JSON),
     Route("POST", "/db/dry-run", ["query", "execute"], JSON),

@@ -32,7 +32,7 @@ std::string seen(std::string_view query) {
 }
 
 TEST(RouteParametersTest, HandlerSeesOnlyThoseOfItsRoute) {
-  EXPECT_EQ(seen("event=up&queue&_=123&force&user=a&db_timeout=x"), "queue=");
+  EXPECT_EQ(seen("event=up&queue&_=123&force&user=a&db_timeout=1s"), "queue=");
 }
 
 TEST(RouteParametersTest, SwitchIsOnOrOffByItsValue) {
@@ -49,15 +49,17 @@ TEST(RouteParametersTest, SwitchIsOnOrOffByItsValue) {
 
 TEST(RouteParametersTest, MisspeltProtectionIsRefusedWithItsName) {
   for (const char* query : {"trasaction", "transcation=true", "Transaction", "transactions=1",
-                            "tranzaktion", "transaction%20"}) {
+                            "tranzaktion", "transactional=true", "transaction%20"}) {
     EXPECT_THAT(seen(query), HasSubstr("did you mean 'transaction'?")) << query;
   }
   EXPECT_EQ(seen("queue&wiat"), R"(400 POST /route has no parameter "wiat": did you mean 'wait'?)");
+  EXPECT_THAT(seen("queue?transaction"), HasSubstr("separate parameters with '&'"));
   EXPECT_THAT(seen("levl=strong"), HasSubstr("did you mean 'level'?"));
 }
 
 TEST(RouteParametersTest, ProtectionThatTheRouteLacksIsRefusedInAnySpelling) {
-  for (const char* query : {"dry_run", "dry-run=1", "dryRun=true", "dry_rn"}) {
+  for (const char* query :
+       {"dry_run", "dry-run=1", "dryRun=true", "dry_rn", "dry_run=y", "dryRun=All"}) {
     EXPECT_THAT(seen(query), HasSubstr("only /db/dry-run makes a dry run")) << query;
   }
   EXPECT_THAT(seen("at=4711"), HasSubstr("only /db/query and /db/backup read the past"));
@@ -92,6 +94,7 @@ TEST(RouteParametersTest, SelectionRefusesEveryOtherName) {
 TEST(RouteParametersTest, InvalidValuesAreRefused) {
   EXPECT_THAT(seen("level=strng"), HasSubstr(R"(strong or auto, not "strng")"));
   EXPECT_EQ(seen("level=STRONG"), "level=STRONG");
+  EXPECT_EQ(seen("db_timeout=1"), "400 db_timeout is not a valid duration");
   EXPECT_EQ(seen("q="), "400 query parameter not set");
   EXPECT_EQ(seen("freshness_strict"), "400 freshness_strict requires freshness");
   for (const std::string value :

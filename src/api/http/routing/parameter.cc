@@ -103,8 +103,6 @@ bool means_on(std::string_view value) {
   return value.empty() || is_one_of(value, {"true", "1", "yes", "on"});
 }
 
-bool means_off(std::string_view value) { return is_one_of(value, {"false", "0", "no", "off"}); }
-
 bool is_whole_number(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
   return to_number<std::int64_t>(text).has_value();
@@ -156,6 +154,8 @@ const Parameter* parameter_named(std::string_view name) {
   }
   return nullptr;
 }
+
+bool means_off(std::string_view value) { return is_one_of(value, {"false", "0", "no", "off"}); }
 
 bool drop_switches_that_are_off(net::Parameters& parameters) {
   const auto is_off = [](const auto& pair) {

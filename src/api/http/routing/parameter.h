@@ -33,6 +33,10 @@ struct Parameter {
 
   // The error is the text for the client.
   [[nodiscard]] Status check(std::string_view value) const;
+  // As in rqlite, an invalid value of these kinds is an error even on a route that lacks them.
+  [[nodiscard]] bool is_checked_everywhere() const {
+    return kind == Kind::kDuration || kind == Kind::kInteger || kind == Kind::kStatement;
+  }
   // Whether a client may have meant this parameter with `value`. Webhooks use the same words for
   // their own data, as in `transaction=tx_4711`.
   [[nodiscard]] bool may_have(std::string_view value) const;
@@ -40,6 +44,9 @@ struct Parameter {
 
 // Null if there is no such parameter.
 const Parameter* parameter_named(std::string_view name);
+
+// Whether a switch with this value is off.
+bool means_off(std::string_view value);
 
 // Removes the switches that are set to false, so that a present switch is on. Returns whether there
 // was one.

@@ -39,10 +39,11 @@ bool stands_for(const Parameter& parameter, std::string_view name, std::string_v
   constexpr std::size_t kLongLetters = 8;
   const std::string given = letters_of(name);
   const std::string meant = letters_of(parameter.name);
+  if (given == meant && parameter.kind == Parameter::Kind::kSwitch) return !means_off(value);
   if (given.size() > meant.size() + 2 || !parameter.may_have(value)) return false;
   if (meant.size() <= kShortLetters) return given == meant;
   const bool allows_two_slips =
-      std::ranges::is_permutation(given, meant) || (meant.size() >= kLongLetters && value.empty());
+      std::ranges::is_permutation(given, meant) || (meant.size() >= kLongLetters && value != "1");
   return edit_distance(given, meant) <= (allows_two_slips ? 2U : 1U);
 }
 
@@ -87,19 +88,25 @@ Status RouteParameters::read(net::Request& request) const {
     }
   }
   if (has_renamed) request.raw_query = request.parameters.to_query();
-  if (has_others) std::erase_if(pairs, [this](const auto& each) { return !taken(each.first); });
   if (request.parameters.has("freshness_strict") && !request.parameters.has("freshness")) {
     return invalid("freshness_strict requires freshness");
   }
+  if (has_others) std::erase_if(pairs, [this](const auto& each) { return !taken(each.first); });
   return {};
 }
 
 Status RouteParameters::check_other(const net::Request& request, std::string_view name,
                                     std::string_view value) const {
+  const Parameter* known = parameter_named(name);
+  if (known != nullptr && known->is_checked_everywhere()) RETURN_IF_ERROR(known->check(value));
   if (is_harmless(name)) return {};
+  if (has_guards() && name.contains('?')) {
+    return invalid(
+        fmt::format("the parameter {} has a '?': separate parameters with '&'", json_string(name)));
+  }
   const Parameter* meant = meant_among(refuses_others_ ? taken_ : guarded_, name, value);
   if (meant == nullptr && !refuses_others_) return {};
-  if (meant == nullptr) meant = parameter_named(name);
+  if (meant == nullptr) meant = known;
   std::string error =
       fmt::format("{} {} has no parameter {}", request.method, request.path, json_string(name));
   if (meant != nullptr && taken(meant->name) != nullptr) {
