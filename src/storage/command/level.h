@@ -143,6 +143,10 @@ inline constexpr std::uint32_t kNinthLevel = 9;
 constexpr bool shares_keys_among_users(std::uint32_t level) { return level >= kNinthLevel; }
 // The backup that a new cluster begins with brings its idempotency keys (Replacement::keys).
 constexpr bool restores_keys(std::uint32_t level) { return level >= kNinthLevel; }
+// A loaded dump may fill the shadow tables of its virtual tables.
+constexpr bool loads_shadow_tables(std::uint32_t level) { return level >= kNinthLevel; }
+// An erasure of history also drops the rows in the results that members keep for retries.
+constexpr bool erasure_covers_outcomes(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).
