@@ -11,6 +11,7 @@
 #include "cluster/membership/peers_file.h"
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "common/base/text_encoding.h"
@@ -29,6 +30,8 @@ constexpr auto kAskAgain = 200ms;
 constexpr std::size_t kIdentityBytesMax = 64 << 10;
 // A cluster whose leader has just stopped elects another one within this time.
 constexpr auto kElectionWithin = 5s;
+// The members of a cluster that restarts as a whole answer within this time.
+constexpr auto kRestartWithin = 15s;
 
 bool is_self(const replica::RecoveredPeer& peer, const Options& options) {
   return peer.node_id == options.node_id || peer.raft_address == options.raft_adv_addr;
@@ -86,13 +89,49 @@ bool has_leader(const std::vector<replica::RecoveredPeer>& peers, const std::str
   }
 }
 
+// Whether a majority of the voters may still be there, although the file lists other members.
+bool may_have_majority(const std::vector<replica::RecoveredPeer>& peers,
+                       const replica::Membership& members, const Options& options,
+                       port::Cluster& cluster, const Clock& clock,
+                       const std::function<bool()>& stop_is_wanted) {
+  std::vector<replica::RecoveredPeer> voters;
+  for (const auto& [id, entry] : members.entries()) {
+    if (entry.votes) voters.push_back({entry.member.node_id, entry.member.raft_address});
+  }
+  // The file says that the listed voters are there, even if they start later than this node.
+  const auto is_there = [&](const replica::RecoveredPeer& voter) {
+    return std::ranges::contains(peers, voter.node_id, &replica::RecoveredPeer::node_id) ||
+           (voter.answers_as && members.contains(*voter.answers_as));
+  };
+  const auto has_majority = [&] {
+    return std::cmp_greater(2 * std::ranges::count_if(voters, is_there), voters.size());
+  };
+  if (has_majority()) return true;
+  log("store",
+      "these peers were recovered before, so this node waits up to {} for the other voters",
+      format_duration(kRestartWithin));
+  const TimePoint until = later(clock.now(), kRestartWithin);
+  for (Pause pause(clock); clock.now() < until && !stop_is_wanted(); (void)pause.sleep(kAskAgain)) {
+    const std::size_t silent = ask_once(voters, options, cluster.client(), stop_is_wanted);
+    if (silent == 0 || has_majority()) break;
+  }
+  return has_majority();
+}
+
+// Only a recovery leaves `done_path`. So the next start can tell that the file has come back
+// without need, as it does only in a deployment, and ignores these peers from then on.
+Status discard_file(FileSystem& files, const std::string& path, const std::string& done_path) {
+  RETURN_IF_ERROR(files.remove(done_path));
+  return files.remove(path);
+}
+
 Status cancel_recovery(PeersFile& file, FileSystem& files, const snapshot::DatabaseFiles& paths,
                        std::string_view why) {
   const replica::Store::Options::Recovery& recovery = *file.recovery;
   log("store", "recovery skipped: {}", why);
   // If the members change later, the same file is outdated, and must not bring the old ones back.
   RETURN_IF_ERROR(replica::remember_recovered_peers(files, paths, recovery.peers));
-  RETURN_IF_ERROR(files.rename(recovery.file, recovery.done_file));
+  RETURN_IF_ERROR(discard_file(files, recovery.file, recovery.done_file));
   file.recovery.reset();
   return {};
 }
@@ -143,13 +182,16 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
     }
     return file;
   }
-  if (skipped->empty() && replica::remembers_recovered_peers(files, paths, *peers)) {
+  file.is_repeated = skipped->empty() && replica::remembers_recovered_peers(files, paths, *peers);
+  const Result<bool> was_recovered = files.exists(done_path);
+  if (!was_recovered.ok()) return was_recovered.error();
+  if (file.is_repeated && !*was_recovered) {
     log("store",
         "recovery skipped: since the last start without {}, this node has been recovered with "
-        "these peers, or has joined them",
+        "these peers, or has joined them. To repeat that, first start it once without the file",
         path);
-    const Status renamed = files.rename(path, done_path);
-    return renamed.ok() ? Result<PeersFile>(file) : renamed;
+    const Status discarded = discard_file(files, path, done_path);
+    return discarded.ok() ? Result<PeersFile>(file) : discarded;
   }
   file.recovery = {std::move(*peers), path, done_path, std::move(*skipped)};
   return file;
@@ -167,6 +209,24 @@ Status check_recovery(PeersFile& file, const Options& options, port::Cluster& cl
   if (const Result<bool> begun = files.exists(paths.recovery_mark()); begun.ok() && !*begun) {
     Result<replica::LastMembers> read = replica::read_last_members(files, paths, self);
     if (read.ok()) known = std::move(*read);
+  }
+  if (file.is_repeated) {
+    // Such nodes start together, from a deployment that may put the file back. Silence then proves
+    // nothing, and a needless recovery would split the cluster.
+    if (options.bootstrap_expect > 0) {
+      return cancel_recovery(file, files, paths,
+                             "this node has been recovered with these peers before. To repeat "
+                             "that, first start it once without the file");
+    }
+    if (!known ||
+        may_have_majority(peers, known->membership, options, cluster, clock, stop_is_wanted)) {
+      return cancel_recovery(file, files, paths,
+                             "this node has been recovered with these peers before, and its "
+                             "cluster has not lost its majority since");
+    }
+    if (stop_is_wanted()) return {Code::kUnavailable, "stopped before the recovery"};
+    // If this recovery is interrupted, the next start must finish it.
+    RETURN_IF_ERROR(replica::forget_recovered_peers(files, paths));
   }
   // A cluster that cannot apply a request may have all its members, and a leader.
   const bool is_forced = !file.recovery->skipped.empty();

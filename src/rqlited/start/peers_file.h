@@ -27,6 +27,9 @@ struct PeersFile {
   // How many voters the file lists, for a node without data. Only if all of them have none either,
   // they found a cluster together.
   std::uint64_t founders = 0;
+  // Whether the node's last start was a recovery with the same peers. Either the cluster has lost
+  // its majority again, or a deployment has put the file back.
+  bool is_repeated = false;
 };
 
 // Both are empty if there is no file, or if the node has already done what it says. Fails if no
@@ -35,7 +38,8 @@ Result<PeersFile> read_peers_file(FileSystem& files, const snapshot::DatabaseFil
 
 // Decides whether a node with data really has to be recovered, and cancels the recovery otherwise:
 // if the file lists the members that the cluster has, or if the cluster has a leader. A recovery
-// would only separate this node from the others.
+// would only separate this node from the others. A repeated recovery needs more: the listed peers
+// are no majority of the voters, no majority answers, and the node has no -bootstrap-expect.
 //
 // Asks each peer for its Raft id: a peer that has lost its data is not a member of the recovered
 // cluster until it joins. With -bootstrap-expect, the nodes start together, so this waits for peers

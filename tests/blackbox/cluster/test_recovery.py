@@ -330,6 +330,54 @@ def test_same_peers_file_at_next_start_changes_nothing(recovered):
     assert [node.rows() for node in recovered] == [2, 2, 2]
 
 
+@pytest.fixture
+def regrown(make_node):
+    """A node that was recovered alone, and the partner that has joined it since."""
+    node = make_node("-node-id", "1")
+    node.start()
+    node.client.must(TABLE, [INSERT, 1])
+    lost = make_node("-join", node.raft_address)
+    lost.start()
+    lost.kill()
+    node.kill()
+    put(node, peers(node))
+    node.start()
+    partner = make_node("-join", node.raft_address)
+    partner.start()
+    node.client.must([INSERT, 2])
+    partner.kill()
+    node.kill()
+    put(node, peers(node))
+    return node, partner
+
+
+def test_second_recovery_with_the_same_peers_works_like_the_first(regrown):
+    node, _ = regrown
+    node.launch()
+    eventually(node.is_ready, within=60)
+    assert node.client.value("SELECT count(*) FROM t") == 2 and members(node) == ["1"]
+
+
+def test_node_of_a_deployment_never_repeats_a_recovery_by_itself(regrown):
+    node, partner = regrown
+    node.flags += ("-bootstrap-expect", "2", "-join", f"{node.raft_address},{partner.raft_address}")
+    node.launch()
+    node.await_log("first start it once without the file")
+    partner.launch()
+    eventually(node.is_ready)
+    assert len(members(node)) == 2
+
+
+def test_outdated_peers_file_does_not_split_a_cluster_that_restarts(regrown):
+    node, partner = regrown
+    node.launch()
+    node.await_log("for the other voters")
+    partner.launch()
+    node.await_log("recovery skipped")
+    eventually(node.is_ready)
+    assert len(members(node)) == 2
+
+
 @pytest.mark.fast_elections
 def test_peers_file_before_each_start_of_healthy_cluster_changes_nothing(trio):
     cluster = trio[0].client.status("store.raft.latest_configuration")

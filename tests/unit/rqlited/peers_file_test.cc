@@ -72,17 +72,30 @@ TEST_F(PeersFileTest, ANodeWithoutDataJoinsThem) {
   EXPECT_FALSE(*files_.exists(path_));
 }
 
-TEST_F(PeersFileTest, SamePeersAreRecoveredOnceUntilStartWithoutFile) {
+TEST_F(PeersFileTest, PeersThatADeploymentPutsBackAreIgnoredUntilStartWithoutFile) {
   give_data();
   write(kPeers);
   ASSERT_TRUE(replica::remember_recovered_peers(files_, paths_, read().recovery->peers).ok());
   const PeersFile again = read();
   EXPECT_FALSE(again.recovery);
   EXPECT_THAT(again.join, IsEmpty());
-  EXPECT_TRUE(*files_.exists(paths_.raft() + "/peers.info"));
+  EXPECT_FALSE(*files_.exists(path_));
   read();
   write(kPeers);
   EXPECT_TRUE(read().recovery);
+}
+
+TEST_F(PeersFileTest, PeersOfTheLastRecoveryMayBeRecoveredAgain) {
+  give_data();
+  write(kPeers);
+  const PeersFile first = read();
+  EXPECT_FALSE(first.is_repeated);
+  ASSERT_TRUE(replica::remember_recovered_peers(files_, paths_, first.recovery->peers).ok());
+  ASSERT_TRUE(files_.rename(path_, first.recovery->done_file).ok());
+  write(kPeers);
+  const PeersFile second = read();
+  EXPECT_TRUE(second.recovery);
+  EXPECT_TRUE(second.is_repeated);
 }
 
 TEST_F(PeersFileTest, InvalidFileIsRefused) {
