@@ -20,10 +20,11 @@ Status RecordedHistory::observe(replica::Store::Options& store) {
   if (!engine.ok()) return engine.error();
   set_spare_space(nullptr, {});  // the recorder of an earlier call
   recorder_ = std::make_unique<history::Recorder>(
-      history::Recorder::Options{.directory = options_.data_directory,
-                                 .engine = *std::move(engine),
-                                 .retention = options_.history,
-                                 .bytes_max = options_.history_size},
+      history::Recorder::Options{
+          .directory = options_.data_directory,
+          .engine = *std::move(engine),
+          .retention = options_.history.value_or(history::Recorder::kDefaultRetention),
+          .bytes_max = options_.history_size},
       posix_file_system_without_spare_space(), clock_);
   set_spare_space(recorder_.get(), options_.data_directory);
   store.observer = recorder_.get();

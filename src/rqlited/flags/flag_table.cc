@@ -95,8 +95,7 @@ void declare_flags(Flags& flags, Options& options) {
             "configuration file. If not set, changes are not captured");
   flags.add("history", &options.history_text,
             "How long to keep the history of writes, deleted data included, such as 7d or 12h; 0 "
-            "turns history off and deletes it. If not set, 7d, or 0 in a cluster that a release "
-            "without history created");
+            "turns history off and deletes it. If not set, 7d");
   flags.add("history-size", &options.history_size,
             "Maximum size in bytes of the history; 0 means twice the database's size, at least "
             "1 GiB. History usually takes at most a quarter of the free disk space");

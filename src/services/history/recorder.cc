@@ -248,7 +248,7 @@ bool Recorder::work() {
   bool wants_snapshot = false;
   {
     MutexLock lock(folder_mutex_);
-    if (!main_.file || retention_ == Nanos(0)) return false;
+    if (!main_.file || options_.retention == Nanos(0)) return false;
     attempt([this]() REQUIRES(folder_mutex_) {
       RETURN_IF_ERROR(store_writes());
       // An idle node takes no snapshots, but its history must expire, too.
@@ -400,7 +400,7 @@ void Recorder::publish() {
   const bool lacks_pages = is_recording_ && page_sum_.missing() > 0;
   if (!std::exchange(lacks_pages_, lacks_pages) && lacks_pages) due_.notify_all();
   saved_ = snapshot_.index.value();
-  report_.retention = retention_;
+  report_.retention = options_.retention;
   report_.bytes = bytes;
   report_.budget_bytes = space_.budget();
   report_.intervals = intervals.size();
@@ -412,8 +412,6 @@ void Recorder::publish() {
 }
 
 void Recorder::follow(const snapshot::ReplicatedState& state) {
-  retention_ =
-      options_.retention.value_or(state.has_history_by_default ? kDefaultRetention : Nanos(0));
   level_ = state.level;
   const std::uint64_t erased = state.history_erased_at.value();
   if (erased_.exchange(erased) == erased) return;
@@ -424,9 +422,6 @@ void Recorder::follow(const snapshot::ReplicatedState& state) {
 std::string Recorder::obstacle() {
   if (options_.retention == Nanos(0)) return "the flag -history is 0";
   if (!command::has_history(level_)) return "the cluster does not have level 4 yet";
-  if (retention_ == Nanos(0)) {
-    return "an earlier release has created the cluster, so history needs the flag -history";
-  }
   if (has_diverged_) return "its database differs from that of the other members";
   update_budget();
   return space_.usual_budget() == 0 ? "its disk is nearly full" : "";
@@ -442,7 +437,7 @@ bool Recorder::is_interval_due() {
   const std::chrono::milliseconds age(unix_milliseconds_of(clock_.wall_now()) -
                                       open.base.unix_milliseconds);
   const IntervalSize size{open.base.file_bytes, folder_->write_bytes(), open.bytes, age};
-  return size.is_enough(space_.usual_budget(), retention_) || level_ != open.base.level ||
+  return size.is_enough(space_.usual_budget(), options_.retention) || level_ != open.base.level ||
          report().apply_time - apply_time_before_ >= options_.apply_time_max;
 }
 
@@ -468,7 +463,7 @@ Status Recorder::begin_next(Digest last) {
 Status Recorder::begin_interval(Digest digest, std::int64_t unix_milliseconds) {
   if (const std::string why = obstacle(); !why.empty()) {
     log("history", "this node deletes its history: {}", why);
-    if (retention_ != Nanos(0)) {
+    if (options_.retention != Nanos(0)) {
       MutexLock lock(mutex_);
       report_.discards++;
     }
@@ -565,7 +560,7 @@ Status Recorder::store_checksum() {
 Status Recorder::trim(std::uint64_t more_bytes) {
   update_budget(more_bytes);
   const std::uint64_t budget = space_.budget();
-  const std::int64_t expired = unix_milliseconds_of(clock_.wall_now() - retention_);
+  const std::int64_t expired = unix_milliseconds_of(clock_.wall_now() - options_.retention);
   if (const TailCheck* check = folder_->tail();
       check != nullptr && check->tail()->blocks.back().header.block.unix_milliseconds <= expired) {
     RETURN_IF_ERROR(folder_->drop_tail());

@@ -41,9 +41,8 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   struct Options {
     std::string directory;  // the data directory
     Engine engine;
-    // 0: no history. Nullopt: the default, or none in a cluster that an earlier release created.
-    std::optional<Nanos> retention = std::nullopt;
-    std::uint64_t bytes_max = 0;  // 0: follows the database's size; see budget.h
+    Nanos retention = kDefaultRetention;  // 0: no history
+    std::uint64_t bytes_max = 0;          // 0: follows the database's size; see budget.h
     // An interval ends once its writes took so long, which bounds the time of a replay.
     Nanos apply_time_max = std::chrono::seconds(30);
     std::function<std::uint64_t()> random = random_from_system;
@@ -193,7 +192,6 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   PageSum page_sum_ GUARDED_BY(folder_mutex_);                   // while an interval is open
   bool is_recovering_ GUARDED_BY(folder_mutex_) = false;
   std::uint64_t contradicted_tails_ GUARDED_BY(folder_mutex_) = 0;
-  Nanos retention_ GUARDED_BY(folder_mutex_){0};
   std::uint32_t level_ GUARDED_BY(folder_mutex_) = 0;
   Space space_ GUARDED_BY(folder_mutex_);
   UndoClaims undos_ GUARDED_BY(folder_mutex_){files_, paths_.directory + "/undo-claims"};

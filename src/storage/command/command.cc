@@ -134,7 +134,6 @@ Bytes encode_command(const LevelRaise& raise, const Header& header) {
   writer.add_uint32(CommandField::kRaise, raise.level);
   writer.add_string(CommandField::kRelease, raise.release);
   if (!raise.secret.empty()) writer.add_string(CommandField::kSecret, raise.secret);
-  if (raise.is_new_cluster) writer.add_bool(CommandField::kIsNewCluster, true);
   return bytes;
 }
 
@@ -287,8 +286,7 @@ std::optional<Command> decode_command(BytesView bytes) {
           scrub->bytes_max = reader.get_uint32();
           break;
         case varint(CommandField::kIsNewCluster):
-          if (!raise) raise.emplace();
-          raise->is_new_cluster = reader.get_uint64() != 0;
+          reader.skip();
           break;
         case varint(CommandField::kErasesHistory):
           erases = reader.get_uint64() != 0;

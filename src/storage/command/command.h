@@ -89,9 +89,8 @@ struct Piece {
 // Raises the cluster level from the next entry on.
 struct LevelRaise {
   std::uint32_t level = 0;
-  std::string release = {};     // of the leader; shown by members that do not support the level
-  std::string secret = {};      // of the cluster, unless it has one; from the second level on
-  bool is_new_cluster = false;  // with level 4: a release that has history has bootstrapped it
+  std::string release = {};  // of the leader; shown by members that do not support the level
+  std::string secret = {};   // of the cluster, unless it has one; from the second level on
 };
 
 // Makes each member delete its history of all earlier entries. From level 4 on.
@@ -133,7 +132,7 @@ struct ScrubStep {
 //  21 uint64  steps         } the budget of each request;
 //  22 uint64  disk_bytes    } absent: no limit
 //  23 uint64  memory_bytes  }
-//  24 bool    is_new_cluster, if true; with field 14
+//  24 bool    ignored; releases up to 0.8.0 wrote it with field 14
 //  25 bool    true: history is erased
 //  26 sint64  growth; with field 22
 //  27 uint64  rewritten_bytes of the budget

@@ -259,7 +259,6 @@ Status Store::Parts::found_if_new() {
       {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
   record.state.level = std::min(command::kLevelMax, options_.level_max);
   record.state.secret = make_secret();
-  record.state.has_history_by_default = true;
   return snapshot_slot_->replace(encode_snapshot_record(record));
 }
 
@@ -299,8 +298,7 @@ void Store::Parts::make_parts(const snapshot::SnapshotRecord& record) {
   integrity_.emplace(Integrity::Parts{*proposer_, *consensus_, view_, *scrub_reader_, *snapshotter_,
                                       damage_, options_.observer});
   member_.emplace(raft_id_, options_.node_id,
-                  ClusterMember::Parts{view_, applied_, damage_, *consensus_, *proposer_, *inbox_,
-                                       files_, paths_});
+                  ClusterMember::Parts{view_, applied_, damage_, *consensus_, *proposer_, *inbox_});
   directory_.emplace(
       DataDirectory::Parts{files_, paths_, set_aside_, *snapshotter_, *apply_thread_, *consensus_,
                            *proposer_, *replacer_, view_, applied_, clock_},

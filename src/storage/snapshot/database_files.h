@@ -69,8 +69,6 @@ struct DatabaseFiles {
   [[nodiscard]] std::string suspect() const { return directory + "/raft/suspect"; }
   // What this node has promised to the nodes with which it founds a cluster.
   [[nodiscard]] std::string founding() const { return directory + "/raft/founding"; }
-  // The id of the cluster that this node has bootstrapped, with a release that has history.
-  [[nodiscard]] std::string bootstrapped() const { return directory + "/raft/bootstrapped"; }
   [[nodiscard]] std::string snapshot() const { return directory + "/raft/snapshot"; }
 
   // Whether the server makes files or folders with this name in the data directory itself.

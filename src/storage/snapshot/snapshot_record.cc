@@ -45,7 +45,7 @@ enum RecordField : protozero::pbf_tag_type {
   kLevel = 24,
   kAwaitsBackup = 25,      // only if it does, which takes cluster level 2
   kSecret = 26,            // likewise
-  kHistoryByDefault = 27,  // only if true, which takes cluster level 4
+  kHistoryByDefault = 27,  // true at the levels 4 to 8, and ignored
   kHistoryErasedAt = 28,   // likewise if not 0
   kGrowth = 29,            // likewise
   kAutoVacuum = 30,        // only if set, which takes cluster level 5
@@ -218,7 +218,10 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   writer.add_string(kClusterId, record.state.cluster_id);
   if (!record.state.secret.empty()) writer.add_string(kSecret, record.state.secret);
   if (record.state.awaits_backup) writer.add_bool(kAwaitsBackup, true);
-  if (record.state.has_history_by_default) writer.add_bool(kHistoryByDefault, true);
+  // Without it, a node that goes back to release 0.8.0 would delete its history.
+  if (command::has_history(record.state.level) && record.state.level < command::kNinthLevel) {
+    writer.add_bool(kHistoryByDefault, true);
+  }
   if (const std::uint64_t erased = record.state.history_erased_at.value(); erased != 0) {
     writer.add_uint64(kHistoryErasedAt, erased);
   }
@@ -326,7 +329,7 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
         record.state.awaits_backup = reader.get_uint64() != 0;
         return true;
       case varint(kHistoryByDefault):
-        record.state.has_history_by_default = reader.get_uint64() != 0;
+        reader.skip();
         return true;
       case varint(kHistoryErasedAt):
         record.state.history_erased_at = raft::Index(reader.get_uint64());

@@ -62,9 +62,6 @@ struct ReplicatedState {
   // replaces the empty one, no request is applied.
   bool awaits_backup = false;
   Restored restored = {};
-  // Members keep history unless their flags say otherwise. False in a cluster that an earlier
-  // release has created, because an upgrade must not begin to keep deleted data.
-  bool has_history_by_default = false;
   raft::Index history_erased_at = {};  // no member keeps history of the entries up to this one
   std::map<raft::RaftId, Member> members;
   // The most recent former members, in the order in which they left. Ids are never reused.

@@ -418,18 +418,12 @@ def test_history_0_deletes_the_history(start_recording):
 
 @pytest.mark.parametrize("release", BEFORE_HISTORY, ids=lambda path: path.name)
 @pytest.mark.slow
-def test_upgraded_node_keeps_history_only_with_the_flag(release, make_node):
-    flags = ("-node-id", "n1", "-fk")
-    node = make_node(*flags)
+def test_node_of_a_release_without_history_gets_the_same_default(release, make_node):
+    node = make_node("-node-id", "n1", "-fk")
     unpack(release / "crashed.tar.xz", node.data)
     node.start()
-    eventually(lambda: node.client.status("store.level") >= 4)
-    assert_history_is_off(node)
-    node.flags = (*flags, "-history", "7d")
-    node.restart()
     await_recording(node)
     write(node, TABLE, [INSERT, 1])
-    assert values(node, before=write(node, "DELETE FROM t")) == [1]
-    node.flags = flags
+    mistake = write(node, "DELETE FROM t")
     node.restart()
-    assert_history_is_off(node)
+    assert values(node, before=mistake) == [1]

@@ -74,12 +74,12 @@ TEST(RecorderCrashTest, KeepsEveryStateAfterAPowerCutAtAnyOperation) {
 
 TEST(RecorderCrashTest, IsExactOrGoneAfterAnErrorAtAnyOperation) { fail_at_each_operation(false); }
 
-TEST_F(RecorderTest, UpgradedClusterKeepsNothingWithoutTheFlag) {
-  options.retention.reset();
+TEST_F(RecorderTest, RetentionOfZeroKeepsNothing) {
+  options.retention = Nanos(0);
   restart();
   write(kRewrite);
   snapshot();
-  EXPECT_THAT(past(index()), HasSubstr("needs the flag -history"));
+  EXPECT_THAT(past(index()), HasSubstr("the flag -history is 0"));
   EXPECT_THAT(*files.list("/data/history"), IsEmpty());
 }
 

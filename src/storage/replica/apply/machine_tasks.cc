@@ -65,7 +65,6 @@ void Machine::finish_task() {
                    if (raise.level > now_.state.level) last_change_ = now_.index.value();
                    now_.state.level = std::max(now_.state.level, raise.level);
                    if (now_.state.secret.empty()) now_.state.secret = raise.secret;
-                   now_.state.has_history_by_default |= raise.is_new_cluster;
                    if (raise.level == command::kFourthLevel) {
                      outcomes_.members_changed(known_nodes(now_.state));
                    }

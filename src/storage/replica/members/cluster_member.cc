@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/check.h"
-#include "common/base/log.h"
 #include "storage/command/command.h"
 #include "storage/command/level.h"
 #include "storage/raft/members.h"
@@ -40,15 +39,6 @@ void ClusterMember::found(const std::string& cluster_id,
   // All nodes that can read an attempt with a backup support the second level.
   record.state.level = awaits_backup ? std::max(level, command::kSecondLevel) : level;
   record.state.awaits_backup = awaits_backup;
-  // Nodes with earlier releases must bootstrap with the same record. With them, raise_level() adds
-  // later that the cluster is new.
-  if (command::has_history(level)) {
-    record.state.has_history_by_default = true;
-  } else if (const Status noted =
-                 parts_.files.replace_file(parts_.paths.bootstrapped(), cluster_id);
-             !noted.ok()) {
-    warn("store", "this cluster may keep history only with the flag -history: {}", noted.text());
-  }
   // The message has no sender, and the node's current term: another node may have started an
   // election already, and have this node's vote.
   parts_.inbox.begin_with(
@@ -74,11 +64,7 @@ void ClusterMember::raise_level(std::uint32_t level, const std::string& release,
                                 std::unique_ptr<WriteCallback> callback) {
   // Members of the first level do not know that field.
   const bool needs_secret = command::has_cluster_secret(level) && !parts_.view.has_secret();
-  command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
-  if (level == command::kFourthLevel) {
-    const Result<Bytes> bootstrapped = parts_.files.read_file(parts_.paths.bootstrapped());
-    raise.is_new_cluster = bootstrapped.ok() && *bootstrapped == cluster_id();
-  }
+  const command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
   parts_.proposer.put(raise, std::move(callback));
 }
 

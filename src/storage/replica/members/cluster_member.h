@@ -28,7 +28,7 @@ class Proposer;
 // This node's place in its cluster: who it is, who leads, and whether it can serve requests. It
 // also bootstraps the cluster, and changes its members and its level.
 //
-// Threads: any. Only found() and raise_level() may wait for the disk.
+// Threads: any.
 class ClusterMember {
  public:
   // Borrowed from the store, which says what remains usable after it has closed.
@@ -39,8 +39,6 @@ class ClusterMember {
     Consensus& consensus;
     Proposer& proposer;
     Inbox& inbox;
-    FileSystem& files;
-    const snapshot::DatabaseFiles& paths;
   };
   ClusterMember(raft::RaftId raft_id, std::string node_id, const Parts& parts)
       : raft_id_(raft_id), node_id_(std::move(node_id)), parts_(parts) {}
