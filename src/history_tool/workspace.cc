@@ -13,6 +13,7 @@
 #include "common/json/config.h"
 #include "history_tool/version.h"
 #include "storage/sqlite/files/extension_folder.h"
+#include "storage/sqlite/files/free_pages.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::history_tool {
@@ -70,7 +71,9 @@ Status Workspace::publish(const history::Progress& progress) const {
   FileSystem& files = posix_file_system();
   const std::string from = database();
   const Result<std::unique_ptr<File>> file = files.open(from, FileSystem::Open::kExisting);
-  RETURN_IF_ERROR(file.ok() ? (*file)->sync_data() : file.error());
+  if (!file.ok()) return file.error();
+  RETURN_IF_ERROR(sqlite::clear_free_content(**file));
+  RETURN_IF_ERROR((*file)->sync_data());
   RETURN_IF_ERROR(progress.check());
   RETURN_IF_ERROR(check_is_new(output_));
   // Both fail if the name is taken. Some file systems have only one of them.

@@ -13,6 +13,7 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
+#include "storage/sqlite/files/free_pages.h"
 #include "storage/sqlite/maintenance.h"
 #include "storage/sqlite/text/dump.h"
 
@@ -145,10 +146,10 @@ class BackupReply {
 // Sends all of `file`, a FrozenMain or a File.
 template <typename Source>
 Status send_file(Source& file, BackupReply& to) {
-  Result<std::uint64_t> size = file.size();
-  if (!size.ok()) return size.error();
-  to.expect(*size);
-  return read_in_pieces(file, 0, *size, net::Outflow::kPieceBytes, "the database file",
+  const Result<sqlite::FileView> view = sqlite::view_without_free_content(file);
+  if (!view.ok()) return view.error();
+  to.expect(view->size);
+  return read_in_pieces(*view, 0, view->size, net::Outflow::kPieceBytes, "the database file",
                         [&](std::uint64_t offset, Bytes& piece) {
                           if (offset == 0 && to.options().format == Format::kDelete) {
                             piece.replace(kFormatVersionsAt, kRollbackJournal.size(),
