@@ -15,6 +15,7 @@
 #include "storage/replica/store_options.h"
 #include "storage/snapshot/frozen_main.h"
 #include "storage/sqlite/files/file_check.h"
+#include "storage/sqlite/files/free_pages.h"
 #include "storage/sqlite/maintenance.h"
 
 namespace rqlite::restore {
@@ -127,17 +128,17 @@ Result<StoreCopy::Copied> StoreCopy::copy_vacuumed(bool checks, const backup::On
 template <typename Source>
 Result<StoreCopy::Copied> StoreCopy::read_all(Source& source, WallTime at, bool checks,
                                               const backup::OnPiece& take) {
-  const Result<std::uint64_t> size = source.size();
-  if (!size.ok()) return size.error();
-  RETURN_IF_ERROR(read_in_pieces(source, 0, *size, kCopyPieceBytes, "the database file",
+  const Result<sqlite::FileView> view = sqlite::view_without_free_content(source);
+  if (!view.ok()) return view.error();
+  RETURN_IF_ERROR(read_in_pieces(*view, 0, view->size, kCopyPieceBytes, "the database file",
                                  [&](std::uint64_t, BytesView piece) {
                                    return pause_->is_stopped() ? stopping() : take(piece);
                                  }));
   const auto read = [&](std::uint64_t offset, char* to, std::size_t bytes) -> Result<std::size_t> {
     if (pause_->is_stopped()) return stopping();
-    return source.read(offset, to, bytes);
+    return view->read(offset, to, bytes);
   };
-  return Copied{at, checks ? check({read, *size}) : Status()};
+  return Copied{at, checks ? check({read, view->size}) : Status()};
 }
 
 // Comparing the indexes takes ten times as long, and the scrub does that anyway. Once damage is
