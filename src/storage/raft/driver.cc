@@ -174,6 +174,7 @@ void Driver::tick() {
   look_if_stuck();
   reads_.fail_late({Code::kDeadline, "failed to verify leader: timeout"});
   ticks_since_heartbeat_++;
+  ticks_since_erasure_++;
   renew_lease();
   reads_.ask_again(core_);
   if (core_.take_snapshot_wanted()) machine_.snapshot_wanted();
@@ -275,6 +276,28 @@ void Driver::snapshot_taken(const Snapshot& snapshot, Index release) {
   core_.compact(std::min(release, snapshot.index));
   // The log keeps what the core may still read.
   log_.release(Index(core_.status().first.value() - 1));
+}
+
+Result<Driver::Erasure> Driver::erase_log(Index erasure, Index snapshot) {
+  RETURN_IF_ERROR(round());  // uses the space that is reserved
+  if (erasure != erasure_) {
+    const Status begun = log_.begin_erasure();
+    if (begun.code() != Code::kDiskFull && begun.code() != Code::kUnavailable) failed_ = begun;
+    RETURN_IF_ERROR(begun);
+    erasure_ = erasure;
+    ticks_since_erasure_ = 0;
+  }
+  const std::optional<Index> last = log_.last_to_erase();
+  if (!last) return Erasure::kDone;
+  if (*last > snapshot) return Erasure::kNeedsSnapshot;
+  if (status().role == Role::kLeader && ticks_since_erasure_ < options_.erasure_patience_ticks) {
+    const auto lags = [&](RaftId id) { return id != options_.id && core_.matched(id) < *last; };
+    if (std::ranges::any_of(members_.voters, lags) || std::ranges::any_of(members_.learners, lags))
+      return Erasure::kWaits;
+  }
+  if (*last >= core_.status().first) core_.compact(*last);
+  log_.release(Index(core_.status().first.value() - 1));
+  return log_.last_to_erase() ? Erasure::kWaits : Erasure::kDone;
 }
 
 Index Driver::releasable(Index snapshot, const Retention& retention) {

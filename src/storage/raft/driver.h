@@ -57,6 +57,9 @@ class Driver {
     // never.
     std::uint64_t patience_ticks = 0;
     std::function<void(bool is_stuck)> on_stuck = nullptr;  // called when that begins and ends
+    // For this long, a leader keeps erased entries for members that lack them. These then need a
+    // snapshot.
+    std::uint64_t erasure_patience_ticks = 0;
     // The lease that this member renews while it leads; null: none. It must outlive the driver.
     Lease* lease = nullptr;
     // The length of each member's lease, at most Core::Options::election_ticks - 2. For longer than
@@ -113,6 +116,12 @@ class Driver {
 
   // The state machine's content at `snapshot` is durable. Entries up to `release` may be deleted.
   void snapshot_taken(const Snapshot& snapshot, Index release);
+
+  // Takes a step to remove from the disk all that the log had at the first call for the entry
+  // `erasure`. `snapshot` is the index of the last snapshot. Call it again until it returns kDone,
+  // also after an error.
+  enum class Erasure : std::uint8_t { kDone, kNeedsSnapshot, kWaits };
+  Result<Erasure> erase_log(Index erasure, Index snapshot);
 
   // Writes, sends and applies everything that is due. Returns the error that stopped the driver.
   Status round();
@@ -237,6 +246,9 @@ class Driver {
   std::deque<Handed> unapplied_;
   std::size_t unapplied_bytes_ = 0;
   std::map<RaftId, Index> kept_after_;
+  // The last erasure that the log has begun, and the time since then.
+  Index erasure_;
+  std::uint64_t ticks_since_erasure_ = 0;
   // Committed changes whose entries have not been passed on yet, by index.
   std::map<Index, Core::Change> changes_;
 };

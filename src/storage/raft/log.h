@@ -23,7 +23,8 @@ class LogReplay {
 // Stores entries and hard state durably.
 //
 // Threads: the driver's thread only, except that readers may run on any. Failure: after any error
-// other than kDiskFull from reserve(), the state on disk is unknown and the driver must stop.
+// other than those that reserve() and begin_erasure() name, the state on disk is unknown and the
+// driver must stop.
 class Log {
  public:
   virtual ~Log() = default;
@@ -51,6 +52,13 @@ class Log {
 
   // Entries up to `index` are no longer needed.
   virtual void release(Index index) = 0;
+
+  // Continues in a file that has never had other content. From now on, release() deletes the
+  // earlier files instead of reusing them. Precondition: all that was reserved is appended. After
+  // kDiskFull or kUnavailable, a later call may succeed.
+  virtual Status begin_erasure() = 0;
+  // The index that release() needs to delete all of those files; nullopt if they are gone.
+  [[nodiscard]] virtual std::optional<Index> last_to_erase() const = 0;
 
   // The first entry such that the log from there on takes at most `bytes` of disk space, or as
   // little as it can without losing its latest entries.

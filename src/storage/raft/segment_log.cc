@@ -303,9 +303,40 @@ void SegmentLog::release(Index index) {
   // The last segment is in use. An empty one before it held only replaced entries.
   while (segments_.size() > 1 && (!segments_.front().has_entries() ||
                                   segments_.front().entries_end().value() <= index.value() + 1)) {
-    spare_.recycle(std::move(segments_.front()));
+    if (segments_.front().sequence >= erased_below_) {
+      spare_.recycle(std::move(segments_.front()));
+    } else if (!files_.remove(segments_.front().path).ok()) {
+      return;  // the erasure is not complete, so it calls this again
+    }
     segments_.pop_front();
   }
+}
+
+Status SegmentLog::begin_erasure() {
+  RETURN_IF_ERROR(reserve(0, 0));
+  if (!run_begun_) {
+    RETURN_IF_ERROR(begin_run());
+    RETURN_IF_ERROR(flush());
+  }
+  prepare_spare();
+  // The spare may be a reused file, so a new one replaces it.
+  Status status = spare_.drop_recycled();
+  if (status.ok()) status = enlarge_spare(options_.first_segment_bytes);
+  if (!status.ok()) return {Code::kUnavailable, status.text()};
+  RETURN_IF_ERROR(roll(0));
+  erased_below_ = segments_.back().sequence;
+  put_state();
+  return flush();
+}
+
+std::optional<Index> SegmentLog::last_to_erase() const {
+  if (segments_.front().sequence >= erased_below_) return std::nullopt;
+  Index last;
+  for (const Segment& each : segments_) {
+    if (each.sequence >= erased_below_) break;
+    if (each.has_entries()) last = Index(each.entries_end().value() - 1);
+  }
+  return last;
 }
 
 Index SegmentLog::first_within(std::uint64_t bytes) const {

@@ -51,6 +51,8 @@ class SegmentLog final : public Log {
                 std::span<const EntryView> entries) override;
   Reader reader(Index low, Index high, std::size_t bytes_max) override;
   void release(Index index) override;
+  Status begin_erasure() override;
+  [[nodiscard]] std::optional<Index> last_to_erase() const override;
   [[nodiscard]] Index first_within(std::uint64_t bytes) const override;
   Status restart_after(Index index, Term term) override;
 
@@ -95,6 +97,8 @@ class SegmentLog final : public Log {
   std::optional<Term>
       void_before_;  // set if the log must restart after last_, with this term, when the run begins
   std::uint64_t syncs_ = 0;
+  // Segments with a lower sequence number may have erased data, so they are never reused.
+  std::uint64_t erased_below_ = 0;
 
   // The current batch: `frames_` has headers, padding and small payloads; a large one is inserted
   // at `at`.

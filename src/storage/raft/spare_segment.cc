@@ -100,6 +100,16 @@ void SpareSegment::recycle(Segment segment) {
   remove(surplus);
 }
 
+Status SpareSegment::drop_recycled() {
+  (void)wait();
+  // No other thread needs the lock while no segment is being made.
+  MutexLock lock(mutex_);
+  for (; !recycled_.empty(); recycled_.pop_front()) {
+    RETURN_IF_ERROR(files_.remove(recycled_.front()));
+  }
+  return {};
+}
+
 void SpareSegment::remove(const std::string& path) {
   // A file that cannot be removed only takes up space. The next start removes it.
   if (Status removed = files_.remove(path); !removed.ok()) {

@@ -49,6 +49,8 @@ class SpareSegment {
 
   // Takes a file that is no longer needed, to reuse it as a spare later or to remove it.
   void recycle(Segment segment) EXCLUDES(mutex_);
+  // Removes the files that wait to be reused, after waiting for a segment that is being made.
+  Status drop_recycled() EXCLUDES(mutex_);
 
  private:
   void make(std::uint64_t sequence, std::uint64_t bytes) EXCLUDES(mutex_);

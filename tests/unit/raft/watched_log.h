@@ -40,6 +40,8 @@ class WatchedLog final : public Log {
     return log_.reader(low, high, bytes_max);
   }
   void release(Index index) override { log_.release(index); }
+  Status begin_erasure() override { return log_.begin_erasure(); }
+  [[nodiscard]] std::optional<Index> last_to_erase() const override { return log_.last_to_erase(); }
   [[nodiscard]] Index first_within(std::uint64_t bytes) const override {
     return log_.first_within(bytes);
   }
