@@ -147,6 +147,8 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
 
   // Precondition: it has a spooler.
   [[nodiscard]] DeadLetters& dead_letters() { return spooler_->dead_letters(); }
+  // See Spooler::erase(). Precondition: it has a spooler.
+  void erase_spool(Spooler::OnErased then) { spooler_->erase(std::move(then)); }
   [[nodiscard]] Report report() EXCLUDES(mutex_);
   [[nodiscard]] SenderCounts::Report senders() { return senders_.report(clock_.now()); }
   [[nodiscard]] const Batcher::Limits& limits() const { return limits_.waiting; }

@@ -1,6 +1,7 @@
 #include "services/queue/spool/spool.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "common/base/check.h"
@@ -45,7 +46,8 @@ void Spool::begin(std::uint64_t member, std::uint64_t old_bytes, TimePoint now) 
 }
 
 bool Spool::fits_current(std::size_t bytes) const {
-  return !segments_.empty() && segments_.back()->end + bytes <= options_.segment_bytes;
+  return !segments_.empty() && !segments_.back()->is_erased &&
+         segments_.back()->end + bytes <= options_.segment_bytes;
 }
 
 // A record that is larger than a segment makes its file grow.
@@ -231,7 +233,7 @@ Status Spool::sync_early() {
 }
 
 void Spool::release(std::uint64_t settled, bool is_last_due) {
-  std::vector<std::string> released;
+  std::vector<std::pair<std::string, bool>> released;  // with Segment::is_erased
   std::size_t spares = 0;
   {
     MutexLock writing(write_mutex_);
@@ -248,18 +250,48 @@ void Spool::release(std::uint64_t settled, bool is_last_due) {
     has_unwritten_ = !unwritten_.empty();
     while (!segments_.empty() && segments_.front()->header.last <= settled &&
            (segments_.size() > 1 || !fits_current(0))) {
-      released.push_back(segments_.front()->path);
+      released.emplace_back(segments_.front()->path, segments_.front()->is_erased);
       segments_.pop_front();
       prepare_at_.reset();
     }
     spares = spares_.size();
   }
-  if (reading_.segment && std::ranges::count(released, reading_.segment->path) > 0) reading_ = {};
   // The newest ones are kept, because their headers know the most.
-  for (auto path = released.rbegin(); path != released.rend(); ++path) {
-    if (spares++ < kSparesMax && add_spare(*path, FileSystem::Open::kExisting).ok()) continue;
-    (void)files_.remove(*path);  // or else the next start does
+  for (const auto& [path, is_erased] : std::views::reverse(released)) {
+    if (reading_.segment && reading_.segment->path == path) reading_ = {};
+    reuse(path, spares++ < kSparesMax, is_erased);
   }
+  std::erase_if(unerased_, [this](const std::string& path) { return files_.remove(path).ok(); });
+}
+
+void Spool::reuse(const std::string& path, bool is_wanted, bool is_erased) {
+  if (is_erased) {
+    // The sync of the directory makes a removal durable, but not a truncation.
+    if (!files_.remove(path).ok()) return unerased_.push_back(path);
+    has_unsynced_names_ = true;
+  }
+  const auto how = is_erased ? FileSystem::Open::kCreateOrTruncate : FileSystem::Open::kExisting;
+  if (is_wanted && add_spare(path, how).ok()) return;
+  (void)files_.remove(path);  // or else the next start does
+}
+
+void Spool::begin_erasure() {
+  std::vector<std::shared_ptr<Segment>> spares;
+  {
+    MutexLock lock(mutex_);
+    for (const auto& each : segments_) each->is_erased = true;
+    spares.swap(spares_);
+    prepare_at_.reset();  // so that requests wait for the new spares
+  }
+  for (std::shared_ptr<Segment>& each : spares) {
+    each->file.reset();  // on a full disk, the new file needs the space of this one
+    reuse(each->path, /*is_wanted=*/true, /*is_erased=*/true);
+  }
+}
+
+bool Spool::is_erasing() {
+  MutexLock lock(mutex_);
+  return !unerased_.empty() || (!segments_.empty() && segments_.front()->is_erased);
 }
 
 Status Spool::sync() {

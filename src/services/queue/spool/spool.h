@@ -25,10 +25,10 @@ namespace rqlite::queue {
 // of the sync that maintain() starts after Options::sync_after. A record that is settled earlier
 // causes no sync.
 // Disabled: with Options::bytes_max 0, it takes every record, keeps none, and touches no file.
-// Threads: maintain(), sync_early(), read() and close() belong to one thread, which may block for
-// long. Any thread may call the others; flush() and is_written() write to the operating system's
-// cache. Failure: a record that cannot be written stays in memory, where read() finds it. An error
-// of maintain() is a failed sync, after which the node must stop.
+// Threads: maintain(), sync_early(), the erasure, read() and close() belong to one thread, which
+// may block for long. Any thread may call the others; flush() and is_written() write to the
+// operating system's cache. Failure: a record that cannot be written stays in memory, where read()
+// finds it. An error of maintain() is a failed sync, after which the node must stop.
 class Spool {
  public:
   struct Options {
@@ -68,6 +68,11 @@ class Spool {
       EXCLUDES(write_mutex_, mutex_);
   // Syncs all records that are not settled, however young. An error is as that of maintain().
   Status sync_early() EXCLUDES(write_mutex_, mutex_);
+  // Removes all records so far from the disk: those in spares at once, and the others once
+  // maintain() has released their segments.
+  void begin_erasure() EXCLUDES(mutex_);
+  // Whether some of those records are left.
+  [[nodiscard]] bool is_erasing() EXCLUDES(mutex_);
   // Reads a record that is not settled; numbers must not decrease. Nullopt if it is corrupt. The
   // payload is valid until the next call of this thread.
   Result<std::optional<Record>> read(std::uint64_t number) EXCLUDES(write_mutex_, mutex_);
@@ -87,6 +92,8 @@ class Spool {
     // Guarded by mutex_.
     SegmentHeader header = {};  // `last` includes the buffer; `settled` is not used
     std::uint64_t end = kRecordsOffset;
+    // It takes no more records, and is emptied before it is reused.
+    bool is_erased = false;
     // Guarded by write_mutex_.
     std::shared_ptr<File> file = nullptr;  // null once it is full and synced
     std::optional<SegmentHeader> stored_header = std::nullopt;
@@ -134,6 +141,8 @@ class Spool {
   Status sync() EXCLUDES(write_mutex_, mutex_);
   void prepare_spares(TimePoint now) EXCLUDES(mutex_);
   Status add_spare(const std::string& path, FileSystem::Open how) EXCLUDES(mutex_);
+  // Makes a spare of a file whose records are all settled, or else removes it.
+  void reuse(const std::string& path, bool is_wanted, bool is_erased) EXCLUDES(mutex_);
   void read_on(std::uint64_t number) EXCLUDES(write_mutex_, mutex_);
 
   // Constant after construction.
@@ -145,6 +154,8 @@ class Spool {
   bool has_unsynced_names_ = false;
   TimePoint last_due_at_;  // when the headers next get the number of their last record
   Reading reading_;
+  // Files with erased records that could not be removed yet.
+  std::vector<std::string> unerased_;
 
   std::atomic<std::uint64_t> flushed_{0};
   std::atomic<bool> has_unwritten_{false};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "common/base/log.h"
@@ -94,11 +95,15 @@ void Spooler::wake() {
 
 void Spooler::work() {
   std::vector<OnSynced> syncing;
+  std::vector<OnErased> to_erase;
   {
     MutexLock lock(mutex_);
     is_woken_ = false;
     syncing.swap(syncing_);
+    to_erase.swap(to_erase_);
   }
+  if (!to_erase.empty()) spool_.begin_erasure();
+  std::ranges::move(to_erase, std::back_inserter(erasing_));
   write_dead_letters(clock_.now());
   log_failures(clock_.now());
   call_settling(settled_);
@@ -111,6 +116,10 @@ void Spooler::work() {
     return options_.on_failure(status);
   }
   for (OnSynced& then : syncing) then();
+  // The replay deletes the files of earlier starts.
+  if (!erasing_.empty() && replay.is_done && !spool_.is_erasing()) {
+    for (OnErased& then : std::exchange(erasing_, {})) then();
+  }
   queue_->on_spooler_progress(read_backlog(clock_.now()), replay);
 }
 
@@ -162,6 +171,13 @@ void Spooler::when_synced(OnSynced then) {
   MutexLock lock(mutex_);
   if (is_stopping_) return;
   syncing_.push_back(std::move(then));
+  is_woken_ = true;
+  changed_.notify_one();
+}
+
+void Spooler::erase(OnErased then) {
+  MutexLock lock(mutex_);
+  to_erase_.push_back(std::move(then));
   is_woken_ = true;
   changed_.notify_one();
 }

@@ -97,6 +97,11 @@ class Spooler {
   using OnSynced = std::move_only_function<void()>;
   void when_synced(OnSynced then) EXCLUDES(mutex_);
 
+  // Removes all requests so far from the spool's files as soon as they are settled, and then calls
+  // `then` on its thread. Their dead letters stay. Never calls it if the spooler stops first.
+  using OnErased = std::move_only_function<void()>;
+  void erase(OnErased then) EXCLUDES(mutex_);
+
   // Adds the statistics of the spool and the dead letters.
   void add_to(Report& report);
 
@@ -135,6 +140,7 @@ class Spooler {
   bool were_letters_full_ = false;
   std::optional<TimePoint> read_again_at_;
   bool has_failed_ = false;
+  std::vector<OnErased> erasing_;
 
   std::atomic<bool> is_congested_{false};
   std::atomic<std::uint64_t> lost_requests_{0};
@@ -148,6 +154,8 @@ class Spooler {
   std::map<std::uint64_t, std::vector<FailedRequest>> early_ GUARDED_BY(mutex_);
   std::multimap<std::uint64_t, OnSettled> settling_ GUARDED_BY(mutex_);  // by number
   std::vector<OnSynced> syncing_ GUARDED_BY(mutex_);
+  // The erasures that work() has not begun yet.
+  std::vector<OnErased> to_erase_ GUARDED_BY(mutex_);
 
   Thread thread_;
 };
