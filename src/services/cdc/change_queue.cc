@@ -426,4 +426,17 @@ Status ChangeQueue::forget_delivered() {
   return is_noted_ ? Status() : append_state();
 }
 
+Status ChangeQueue::erase(raft::Index erasure) {
+  MutexLock lock(mutex_);
+  if (erasure != erasure_) {
+    if (unfinished_) return {Code::kUnavailable, "the changes of a write are being stored"};
+    RETURN_IF_ERROR(begin_file(file_number_ + 1));
+    erasure_ = erasure;
+    erased_file_ = file_number_ - 1;
+  }
+  const Result<bool> is_left = files_.exists(path(erased_file_));
+  if (!is_left.ok() || !*is_left) return is_left.status();
+  return {Code::kUnavailable, "the receiver does not have all earlier changes yet"};
+}
+
 }  // namespace rqlite::cdc

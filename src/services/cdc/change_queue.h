@@ -74,6 +74,10 @@ class ChangeQueue final : public replica::ChangeSink {
   // Frees the space of delivered changes, and keeps for a restart what the last two have noted.
   Status forget_delivered() EXCLUDES(mutex_);
 
+  // Begins a new file at the first call for the entry `erasure`, so that forget_delivered() can
+  // delete the earlier ones. kUnavailable until it has.
+  Status erase(raft::Index erasure) EXCLUDES(mutex_);
+
   [[nodiscard]] QueueState state() EXCLUDES(mutex_);
   // How many changes are not delivered. Counts those delivered since forget_delivered(), too.
   [[nodiscard]] std::uint64_t length() EXCLUDES(mutex_);
@@ -155,6 +159,9 @@ class ChangeQueue final : public replica::ChangeSink {
   std::optional<Unfinished> unfinished_ GUARDED_BY(mutex_);
   std::uint64_t forgotten_ GUARDED_BY(mutex_) = 0;  // changes before head_
   raft::Index settled_ GUARDED_BY(mutex_);
+  // The last erasure that has begun, and the last file from before it.
+  raft::Index erasure_ GUARDED_BY(mutex_);
+  std::uint64_t erased_file_ GUARDED_BY(mutex_) = 0;
   bool is_noted_ GUARDED_BY(mutex_) = true;  // the file has the delivered index, and the gaps
 };
 

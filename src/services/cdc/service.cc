@@ -52,6 +52,12 @@ void Service::on_added() {
   pause_.wake();
 }
 
+Status Service::erase(raft::Index erasure) {
+  Status status = queue_->erase(erasure);
+  pause_.wake();  // its thread deletes the delivered files
+  return status;
+}
+
 void Service::set_leads(bool leads) {
   {
     MutexLock lock(mutex_);

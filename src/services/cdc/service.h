@@ -42,6 +42,8 @@ class Service {
 
   // Takes the changed rows; see replica::ChangeSink.
   [[nodiscard]] ChangeQueue& queue() { return *queue_; }
+  // See ChangeQueue::erase().
+  Status erase(raft::Index erasure);
 
   // Starts to send. `members` must exist until stop().
   void start(OtherMembers& members) EXCLUDES(mutex_);
