@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/base/check.h"
 #include "storage/dedup/packed_keys.h"
 
 namespace rqlite::dedup {
@@ -79,6 +80,12 @@ bool ClientSessions::replace_keys(BytesView packed, raft::Index index) {
   for (const OutcomeRecord& each : *records) keys_.restore(each, read_record(*each).value());
   drop_unsaved();
   return true;
+}
+
+void ClientSessions::drop_rows(const KnownNodes& nodes) {
+  const bool is_known = replace(positions(), nodes, without_rows(records()));
+  CHECK(is_known);
+  drop_unsaved();
 }
 
 void ClientSessions::note_unsaved(std::vector<OutcomeRecord> records) {

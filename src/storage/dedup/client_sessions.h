@@ -66,6 +66,10 @@ class ClientSessions {
   // everything that is still kept. Returns false, and changes nothing, if `packed` is malformed.
   [[nodiscard]] bool replace_keys(BytesView packed, raft::Index index);
 
+  // Drops the rows of all results, as without_rows() does. The next snapshot then saves everything
+  // that is still kept. Precondition: everything admitted has been applied.
+  void drop_rows(const KnownNodes& nodes) EXCLUDES(mutex_);
+
   // For snapshots: the records that no snapshot has saved yet, and their size. If there are too
   // many, they are dropped, and only take_all() returns everything still kept.
   [[nodiscard]] std::vector<OutcomeRecord> take_unsaved();

@@ -27,12 +27,18 @@ std::vector<OutcomeRecord> without_rows(std::vector<OutcomeRecord> records) {
   const auto has_rows = [](const command::StatementResult& each) { return each.rows != nullptr; };
   for (OutcomeRecord& record : records) {
     KeptOutcome outcome = read_record(*record).value();
-    const command::RequestResult result = command::decode_result(outcome.result).value();
+    command::RequestResult result = command::decode_result(outcome.result).value();
     // The session of a script has the rows of its temporary tables.
     if (result.session.empty() && std::ranges::none_of(result.statements, has_rows)) continue;
-    const Bytes fact = command::encode_result(
-        {.statements = {},
-         .error = std::string(result.ok() ? command::kResultsNotKept : result.first_error())});
+    if (outcome.kind == KeptOutcome::Kind::kQueued) {
+      // Its dead letter must know which of the statements have failed.
+      for (command::StatementResult& each : result.statements) each.rows = nullptr;
+    } else {
+      result = {
+          .statements = {},
+          .error = std::string(result.ok() ? command::kResultsNotKept : result.first_error())};
+    }
+    const Bytes fact = command::encode_result(result);
     outcome.result = fact;
     record = make_record(outcome);
   }

@@ -22,7 +22,8 @@ Bytes pack_keys(std::vector<OutcomeRecord> records,
                 std::size_t results_bytes_max = kPackedResultsBytesMax);
 
 // Replaces each result that has rows by the fact that its request was executed. A key may stay for
-// years, so it would carry rows that a user has erased into every later backup.
+// years, so it would carry rows that a user has erased into every later backup. The result of
+// a failed queued request only loses its rows.
 std::vector<OutcomeRecord> without_rows(std::vector<OutcomeRecord> records);
 
 // The records for RequestKeys::restore(); nullopt if `packed` is malformed. Each key gets `index`,

@@ -75,6 +75,9 @@ void Machine::finish_task() {
                  },
                  [this](command::HistoryErasure) {
                    now_.state.history_erased_at = now_.index;
+                   if (command::erasure_covers_outcomes(now_.state.level)) {
+                     outcomes_.drop_rows(known_nodes(now_.state));
+                   }
                    // History begins again at a snapshot.
                    snapshotter_.request([](const snapshot::Snapshotter::Outcome&) {});
                  },
