@@ -35,6 +35,8 @@ class CapturedChanges {
   void stop();
   // Has the store report the rows that clients change.
   void feed_from(replica::Store::Options& store);
+  // Null without -cdc-config.
+  [[nodiscard]] cdc::Service* service() { return service_.get(); }
   void set_leads(bool leads);
   // On the apply thread.
   void on_members(const std::string& cluster_id, const replica::Membership& members,
