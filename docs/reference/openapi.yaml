@@ -1120,15 +1120,19 @@ paths:
         - $ref: "#/components/parameters/retries"
       responses:
         "200":
-          description: The leader has erased its history. The others do when they apply the entry.
+          description: The leader has erased its history and its other copies of deleted data. The others do when they apply the entry.
           content:
             application/json:
               schema:
                 type: object
-                required: [raft_index, recording]
+                required: [raft_index, recording, dead_letters]
                 properties:
                   raft_index: {type: integer}
                   recording: {type: boolean, description: Whether the leader records again.}
+                  dead_letters:
+                    type: object
+                    description: How many dead letters each member keeps, by node ID; null if it did not say.
+                    additionalProperties: {type: [integer, "null"]}
         "301": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}

@@ -17,6 +17,7 @@
 #include "common/base/memory_limit.h"
 #include "common/base/random.h"
 #include "common/json/json_tree.h"
+#include "rqlited/erased_places.h"
 #include "rqlited/flags/node_options.h"
 #include "rqlited/process_status.h"
 #include "rqlited/start/announcements.h"
@@ -542,7 +543,8 @@ Status Node::open_to_all() {
   teardown_.add(Phase::kServices, [this] { changes_.stop(); });
   cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers), std::move(*spooler));
-  history::Service& history = history_.start(*store_);
+  history::Service& history = history_.start(
+      *store_, erased_places(options_.data_directory, *store_, *queue_, changes_.service()));
   teardown_.add(Phase::kServices, [this] { history_.stop(); });
   teardown_.add(Phase::kThreads, [this] { history_.join(); });
   const auto refuse_writes = [this](const std::string& why) {

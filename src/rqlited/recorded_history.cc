@@ -31,8 +31,11 @@ Status RecordedHistory::observe(replica::Store::Options& store) {
   return {};
 }
 
-history::Service& RecordedHistory::start(replica::Store& store) {
+history::Service& RecordedHistory::start(replica::Store& store, history::Eraser::Options erased) {
+  eraser_ = std::make_unique<history::Eraser>(std::move(erased), posix_file_system(), clock_);
+  eraser_->start();
   history::Service::Options options;
+  options.eraser = eraser_.get();
   options.directory = options_.data_directory;
   options.states = {store.database().connection_settings(),
                     [&store] { return store.directory().scratch_path(); }};
@@ -53,6 +56,7 @@ void RecordedHistory::cancel_jobs() {
 
 void RecordedHistory::stop() {
   sweeper_.reset();
+  if (eraser_) eraser_->stop();
   if (service_) service_->stop();
 }
 
@@ -71,7 +75,9 @@ void RecordedHistory::add_to(json::JsonTree& tree) const {
   status["budget_bytes"] = report.budget_bytes;
   status["discards"] = report.discards;
   status["shrinks"] = report.shrinks;
-  status["erased_index"] = service_->has_erased(report) ? report.erased_index : 0;
+  const Status erasure = service_->erasure_state(report);
+  status["erased_index"] = erasure.ok() ? report.erased_index : 0;
+  if (!erasure.ok()) status["erasure_waits_for"] = erasure.text();
   if (report.intervals == 0) return;
   status["oldest"] = history::format_time(report.oldest_unix_milliseconds);
   status["oldest_index"] = report.oldest_index;

@@ -28,7 +28,7 @@ class RecordedHistory {
   // After observe(). It also exists if history is off.
   [[nodiscard]] history::Recorder& recorder() const { return *recorder_; }
 
-  history::Service& start(replica::Store& store);
+  history::Service& start(replica::Store& store, history::Eraser::Options erased);
   // The steps of a stop: the first before the node waits for its clients, the second before the
   // store closes, the third while the store and the servers still exist.
   void cancel_jobs();
@@ -42,6 +42,7 @@ class RecordedHistory {
   const Options& options_;
   const Clock& clock_;
   std::unique_ptr<history::Recorder> recorder_;
+  std::unique_ptr<history::Eraser> eraser_;
   std::unique_ptr<history::Service> service_;
   std::unique_ptr<undo::Sweeper> sweeper_;
   std::atomic<bool> has_started_{false};

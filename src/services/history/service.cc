@@ -101,10 +101,20 @@ Status Service::submit(std::string description, std::string user,
                       std::move(work));
 }
 
+Status Service::erasure_state(const Recorder::Report& report) {
+  RETURN_IF_ERROR(report.deletion.with_context("history"));
+  if (states_.has_copy_before(report.revision)) {
+    return {Code::kUnavailable, "a copy of a past state"};
+  }
+  return options_.eraser == nullptr ? Status() : options_.eraser->state_of(report.erased_index);
+}
+
 void Service::sweep(std::move_only_function<void()> then) {
   // Not on the thread `history`: deleting a large file takes seconds.
   sweeper_.post([this, then = std::move(then)] mutable {
-    jobs_.cancel_before_erasure(recorder_.report().erased_index);
+    const std::uint64_t erased_index = recorder_.report().erased_index;
+    jobs_.cancel_before_erasure(erased_index);
+    if (options_.eraser != nullptr) options_.eraser->follow(erased_index);
     if (!states_.empty())
       states_.sweep(DiskSpace(files_, options_.directory).fits(DiskSpace::Use::kHistory));
     then();

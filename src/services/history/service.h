@@ -13,6 +13,7 @@
 #include "common/base/thread.h"
 #include "common/base/worker.h"
 #include "services/history/catalog.h"
+#include "services/history/eraser.h"
 #include "services/history/jobs.h"
 #include "services/history/past_state.h"
 #include "services/history/progress.h"
@@ -73,6 +74,7 @@ class Service {
     std::string directory;  // the data directory
     StateCache::Options states;
     std::function<void()> request_snapshot;  // must not block
+    Eraser* eraser = nullptr;  // for the files outside of history; it must outlive the service
   };
 
   // The last three must outlive it.
@@ -88,10 +90,9 @@ class Service {
   [[nodiscard]] Jobs& jobs() { return jobs_; }
   [[nodiscard]] Recorder& recorder() const { return recorder_; }
 
-  // Whether nothing is left on the disk of what was erased up to `report`.
-  [[nodiscard]] bool has_erased(const Recorder::Report& report) {
-    return report.deletion.ok() && !states_.has_copy_before(report.revision);
-  }
+  // Ok if nothing is left on the disk of what was erased up to `report`. Otherwise names what the
+  // erasure waits for.
+  [[nodiscard]] Status erasure_state(const Recorder::Report& report);
 
   // Cancels the jobs, and deletes the past states, that must not stay. Does not block. The service
   // does that by itself about once a second. `then` is called on its thread.

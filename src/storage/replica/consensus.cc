@@ -27,6 +27,8 @@ constexpr nanoseconds kUpdateDelay = std::chrono::milliseconds(1);
 constexpr auto kHandoverPause = std::chrono::seconds(10);
 // The default timeout of clients.
 constexpr auto kCommitPatience = std::chrono::seconds(30);
+// A member that is up has an entry long before, and one that is down must not delay an erasure.
+constexpr auto kErasurePatience = std::chrono::seconds(3);
 
 }  // namespace
 
@@ -68,11 +70,13 @@ Result<std::unique_ptr<Consensus>> Consensus::start(Options options, FileSystem&
   made->last_write_before_start_ = last_write.found();
   made->core_ = builder.start(recovered.hard_state.value_or(raft::HardState{}));
   made->log_end_at_start_ = made->core_->status().last;
+  made->snapshot_ = record.index;
   raft::Driver::Options driver;
   driver.id = with.id;
   driver.handover_pause_ticks = static_cast<std::uint64_t>(kHandoverPause / ticks.tick) + 1;
   driver.on_handover = with.on_handover;
   driver.patience_ticks = static_cast<std::uint64_t>(kCommitPatience / ticks.tick) + 1;
+  driver.erasure_patience_ticks = static_cast<std::uint64_t>(kErasurePatience / ticks.tick) + 1;
   driver.on_stuck = with.on_stuck;
   driver.lease = &made->lease_;
   driver.lease_ticks = ticks.read_lease();
@@ -113,11 +117,18 @@ void Consensus::snapshot_taken(const snapshot::SnapshotRecord& record, std::uint
   // So the log never takes more than half of the space that the other files leave.
   retention.bytes = std::min(retention.bytes, disk.available(DiskSpace::Use::kLog));
   retention.catch_up_bytes = retention.bytes + disk.available(DiskSpace::Use::kCatchUp);
-  thread_->call([record, retention](raft::Driver& driver) {
+  thread_->call([this, record, retention](raft::Driver& driver) {
+    snapshot_ = record.index;
     driver.snapshot_taken(
         {record.index, record.term, record.conf_state, encode_snapshot_record(record)},
         driver.releasable(record.index, retention));
   });
+}
+
+void Consensus::erase_log(raft::Index erasure, OnErasure then) {
+  const bool taken = thread_->call(
+      [this, erasure, then](raft::Driver& driver) { then(driver.erase_log(erasure, snapshot_)); });
+  if (!taken) then(Status(Code::kUnavailable, "store not open"));
 }
 
 void Consensus::campaign() {

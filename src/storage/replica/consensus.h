@@ -89,6 +89,9 @@ class Consensus {
   // Truncates the log. In a cluster, the last `trailing` entries before the snapshot stay for
   // followers that are slightly behind.
   void snapshot_taken(const snapshot::SnapshotRecord& record, std::uint64_t trailing);
+  // See Driver::erase_log(). Calls `then` on the Raft thread, or at once after stop().
+  using OnErasure = std::function<void(Result<raft::Driver::Erasure>)>;
+  void erase_log(raft::Index erasure, OnErasure then);
   void campaign();
   // Transfers leadership to `to`. That fails if it takes longer than an election timeout.
   void transfer(raft::RaftId to);
@@ -148,6 +151,8 @@ class Consensus {
   Worker segment_maker_{"log-segments"};
   raft::Index last_write_before_start_;
   raft::Index log_end_at_start_;
+  // The last snapshot that the core knows of. Only the Raft thread uses it.
+  raft::Index snapshot_;
   std::unique_ptr<raft::SegmentLog> log_;
   std::unique_ptr<raft::Core> core_;
   std::unique_ptr<raft::Driver> driver_;

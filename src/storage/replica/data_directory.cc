@@ -109,4 +109,22 @@ void DataDirectory::erase_history(std::unique_ptr<WriteCallback> callback) {
   parts_.proposer.put(command::HistoryErasure(), std::move(callback));
 }
 
+void DataDirectory::empty_wal(std::function<void(Status)> done) {
+  snapshot(std::nullopt,
+           [this, done = std::move(done)](const snapshot::Snapshotter::Outcome& taken) {
+             done(taken.status.ok() ? parts_.snapshotter.empty_wal() : taken.status);
+           });
+}
+
+void DataDirectory::erase_log(raft::Index erasure, std::function<void(Status)> done) {
+  using Erasure = raft::Driver::Erasure;
+  parts_.consensus.erase_log(erasure, [this, done = std::move(done)](const Result<Erasure>& state) {
+    if (!state.ok() || *state == Erasure::kDone) return done(state.status());
+    if (*state == Erasure::kWaits)
+      return done({Code::kUnavailable, "its entries are still in use"});
+    parts_.snapshotter.request([](const snapshot::Snapshotter::Outcome&) {});
+    done({Code::kUnavailable, "no snapshot has its entries yet"});
+  });
+}
+
 }  // namespace rqlite::replica

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,6 +93,11 @@ class DataDirectory {
 
   // Makes all members delete their history. It begins again at the snapshot that each takes next.
   void erase_history(std::unique_ptr<WriteCallback> callback);
+  // Each makes one attempt to remove what this node has stored before the entry `erasure`, which it
+  // has applied. After an error, a later attempt may succeed. empty_wal() takes a snapshot first,
+  // which also replaces the pages of the main file and the outcomes of requests.
+  void empty_wal(std::function<void(Status)> done);
+  void erase_log(raft::Index erasure, std::function<void(Status)> done);
 
  private:
   void replace(const std::string& path, command::Replacement replacement, sqlite::CheckDepth depth,

@@ -21,6 +21,9 @@ using namespace std::chrono_literals;
 // Each attempt makes the reads of this node wait, and another program may read for long.
 constexpr std::chrono::milliseconds kDrainAgainAfter = 10s;
 
+// Enough for short reads. An erasure can wait for the others, so it ends none.
+constexpr std::chrono::milliseconds kEmptyingWaitsForReads = 200ms;
+
 Status reads_block_drain() {
   return {Code::kDiskFull, "disk is full, and a read keeps the WAL from being moved in pieces"};
 }
@@ -229,6 +232,25 @@ TimePoint Checkpointer::shrink_wal() {
     if (!open_.wal()->truncate(*size).ok()) shrinker_.set_file_bytes(0);
   }
   return shrinker_.due();
+}
+
+Status Checkpointer::empty_wal() {
+  if (wal_has_news()) return {Code::kUnavailable, "the WAL has new writes"};
+  sqlite::Connection& writer = deps_.writer.connection();
+  RETURN_IF_ERROR(sqlite::status_of(writer.end_stray_read(), "empty the WAL"));
+  // The lock needs a connection that has read the database.
+  RETURN_IF_ERROR(sqlite::status_of(open_.checkpointer().refresh_schema(), "empty the WAL"));
+  deps_.keep_out(true);
+  Status status = readers_in_the_way();
+  if (sqlite::WalLock lock(open_.checkpointer()); lock.take(kEmptyingWaitsForReads, [] {})) {
+    past_->before_truncate(sqlite::DatabaseFile::kWal, 0);
+    lock.restart_wal();
+    writer.set_wal_position({0, writer.wal_position().commits});
+    shrinker_.set_file_bytes(0);
+    status = open_.wal()->truncate(0);
+  }
+  deps_.keep_out(false);
+  return status.ok() ? sync_wal() : status;
 }
 
 Result<std::unique_ptr<View>> Checkpointer::take_view(raft::Index index,

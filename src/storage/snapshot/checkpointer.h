@@ -75,6 +75,10 @@ class Checkpointer {
   // Frees a piece of the WAL's file that the WAL no longer uses. Returns when to call it again.
   TimePoint shrink_wal();
 
+  // Frees all of the WAL's file at once, while new reads wait. kUnavailable: a read is in the way,
+  // or the main file lacks some pages. Precondition: the record is complete.
+  Status empty_wal();
+
   // A view of the database, which has all entries up to `index`. See Past::take_view().
   Result<std::unique_ptr<View>> take_view(raft::Index index, std::uint64_t extra_bytes);
   // The memory that all views take. From any thread.

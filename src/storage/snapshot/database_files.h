@@ -51,6 +51,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string raft() const { return directory + "/raft"; }
   [[nodiscard]] std::string log() const { return directory + "/raft/log"; }
   [[nodiscard]] std::string identity() const { return directory + "/raft/identity"; }
+  // The index of the last erasure that this node has completed.
+  [[nodiscard]] std::string erased() const { return directory + "/raft/erased"; }
   // Records that a recovery with other members was done.
   [[nodiscard]] std::string recovery_mark() const { return directory + "/raft/recovery"; }
   // The peers of that recovery, while it is still being requested.

@@ -112,6 +112,10 @@ class Snapshotter {
   // Requests a snapshot of everything applied so far. `done` is called on the apply thread.
   void request(Callback done) EXCLUDES(mutex_);
 
+  // Cuts the WAL's file to nothing, so that it keeps no old version of a page. Call it from the
+  // callback of a successful request(). kUnavailable: a read is in the way.
+  Status empty_wal() { return is_idle() ? checkpointer_.empty_wal() : readers_in_the_way(); }
+
   // Requests the main file for reading, with everything applied so far, which takes a snapshot.
   // There is one reader at a time. The request waits up to `timeout` for that reader, and for
   // readers that block the snapshot, then fails with kUnavailable. `done` is called on the apply

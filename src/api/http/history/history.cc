@@ -16,7 +16,6 @@
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
 #include "services/history/listing.h"
-#include "storage/replica/data_directory.h"
 #include "storage/replica/members/cluster_member.h"
 #include "storage/sqlite/error.h"
 
@@ -27,9 +26,6 @@ using json::JsonTree;
 namespace {
 
 constexpr std::uint64_t kListedWritesMax = 1000;
-// After an erasure, history begins at a snapshot, which long reads can delay.
-constexpr Nanos kRecordingWaitMax = std::chrono::seconds(30);
-constexpr Nanos kRecordingPollInterval = std::chrono::milliseconds(10);
 
 Result<std::uint64_t> parse_history_count(std::string_view text) {
   if (const std::optional<std::uint64_t> number = to_number(text)) return *number;
@@ -118,43 +114,6 @@ void list_history_here(LocalNode& node, net::Request& request,
       history::Jobs::Lane::kLists);
 }
 
-// On the connection's thread.
-void answer_when_recording(LocalNode& node, const std::shared_ptr<net::Reply>& reply,
-                           std::uint64_t index, TimePoint deadline) {
-  const history::Recorder::Report report = node.history().recorder().report();
-  if (!report.deletion.ok()) {
-    return reply->send(
-        net::Response::text(500, "cannot delete history: " + report.deletion.text()));
-  }
-  const bool has_erased = node.history().has_erased(report);
-  const bool is_late = node.clock().now() >= deadline;
-  if (!has_erased && is_late) {
-    return reply->send(net::Response::text(500, "a copy of a past state is not deleted yet"));
-  }
-  if (!has_erased || (!report.is_recording && report.retention > Nanos(0) && !is_late)) {
-    return reply->send_after(kRecordingPollInterval, [&node, reply, index, deadline] {
-      answer_when_recording(node, reply, index, deadline);
-      return std::optional<net::Response>();
-    });
-  }
-  reply->send(net::Response::json(
-      fmt::format(R"({{"raft_index":{},"recording":{}}})", index, report.is_recording)));
-}
-
-void erase_history_here(LocalNode& node, net::Request& request,
-                        const std::shared_ptr<net::Reply>& reply, const Attempt&) {
-  log("http", "{} asks to erase the history", node.users().describe(request));
-  node.directory().erase_history(
-      replica::on_outcome([&node, reply](const Result<replica::Applied>& entry) {
-        if (!entry.ok()) return reply->send(history_failure(entry.error()));
-        node.history().sweep([&node, reply, index = entry->index.value()] {
-          reply->post([&node, reply, index] {
-            answer_when_recording(node, reply, index, node.clock().now() + kRecordingWaitMax);
-          });
-        });
-      }));
-}
-
 void list_jobs_here(LocalNode& node, net::Request& request,
                     const std::shared_ptr<net::Reply>& reply, const Attempt&) {
   std::vector<JsonTree> jobs;
@@ -184,21 +143,9 @@ void cancel_job_here(LocalNode& node, net::Request& request,
   reply->send(net::Response::json("{}"));
 }
 
-bool refuses_erasure(LocalNode&, net::Request& request, net::Reply& reply) {
-  if (!request.body.empty()) {
-    return refuse_with(net::Response::text(400, "an erasure has no body: it deletes all history"),
-                       reply);
-  }
-  return false;
-}
-
 }  // namespace
 
 Operation list_history_operation() { return history_operation(list_history_here); }
-
-Operation erase_history_operation() {
-  return history_operation(erase_history_here, refuses_erasure);
-}
 
 Operation list_jobs_operation() { return history_operation(list_jobs_here); }
 

@@ -7,7 +7,8 @@ namespace rqlite::http {
 // GET /db/history: lists the recorded writes, newest first.
 Operation list_history_operation();
 
-// DELETE /db/history: erases the history of all members. Answers once the leader records again.
+// DELETE /db/history: erases the history of all members, and the deleted data in their other files.
+// Answers once the leader is done, and records again. In erasure.cc.
 Operation erase_history_operation();
 
 // GET /db/history/jobs: lists the jobs with their progress.
