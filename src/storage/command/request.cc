@@ -86,6 +86,7 @@ constexpr FlagInfo kFlags[] = {
     {&RequestFlags::is_all_or_nothing, 1024, kFourthLevel, 16, OnBranch::kUnset},
     {&RequestFlags::spreads_keys,      2048, kFifthLevel,  32, OnBranch::kUnset},
     {&RequestFlags::is_of_tool,        4096, kSixthLevel,  0,  OnBranch::kUnset},
+    {&RequestFlags::fills_shadow_tables, 8192, kNinthLevel, 0, OnBranch::kUnset},
     // clang-format on
 };
 static_assert(std::size(kFlags) == sizeof(RequestFlags), "each flag needs its row");

@@ -49,6 +49,9 @@ struct RequestFlags {
   // A coding agent has sent it through a tool of MCP. A name in double quotes is then never a
   // string, and the result of a script has its changes. In the log from level 6 on.
   bool is_of_tool = false;
+  // From level 9 on: the statements may change shadow tables. Only a load sets it, for a text that
+  // the server has written (sqlite/text/shell_dump.h).
+  bool fills_shadow_tables = false;
 
   // Whether the request's Session takes the place of that which all others share.
   [[nodiscard]] bool has_own_session() const { return native || replayed || script; }

@@ -122,6 +122,7 @@ bool RequestRunner::is_groupable(BytesView request) { return can_run_inside(requ
 bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
   RequestReader reader(request);
   if (reader.flags().script || !reader.session().setup.empty()) return false;
+  if (reader.flags().fills_shadow_tables) return false;
   const std::optional<bool>& foreign_keys = reader.session().foreign_keys;
   if (beside_others && foreign_keys && *foreign_keys != writer_.foreign_keys()) return false;
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
@@ -188,7 +189,10 @@ Status RequestRunner::run_uncounted(RequestReader reader, RequestResult& result)
   const ToolScope tool(writer_.connection(), writer_.cache(), reader.flags());
   stored_ = StoredStatements(writer_.connection().commits());
   Run run(*this, Placement::kAlone, reader, result);
+  const bool fills_shadow_tables = reader.flags().fills_shadow_tables;
+  if (fills_shadow_tables) writer_.connection().allow_shadow_writes(true);
   Outcome outcome = run_setup_and_statements(run);
+  if (fills_shadow_tables) writer_.connection().allow_shadow_writes(false);
   if (outcome == Outcome::kDone) outcome = close_alone(reader, result);
   CHECK(outcome != Outcome::kUngroup);
   writer_.count_changes();

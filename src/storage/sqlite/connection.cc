@@ -579,6 +579,11 @@ void Connection::set_foreign_keys(bool on) {
   }
 }
 
+void Connection::allow_shadow_writes(bool allows) {
+  // The authorizer refuses all else that the defensive mode prevents.
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_DEFENSIVE, allows ? 0 : 1, nullptr);
+}
+
 void Connection::interrupt() { sqlite3_interrupt(database_); }
 
 void Connection::watch(std::function<bool()> expired, Nanos at_most) {

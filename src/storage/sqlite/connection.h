@@ -154,6 +154,10 @@ class Connection {
   // string. Stored views and triggers may still have them.
   void refuse_quoted_strings(bool refuses) { refuses_quoted_strings_ = refuses; }
 
+  // While this is on, statements may change the shadow tables of virtual tables. A statement that
+  // was prepared meanwhile is checked again before it runs afterwards.
+  void allow_shadow_writes(bool allows);
+
   // Decides what the statements of clients may do, and tells what the prepared ones would.
   [[nodiscard]] Authorizer& authorizer() { return authorizer_; }
   [[nodiscard]] const Authorizer& authorizer() const { return authorizer_; }

@@ -234,8 +234,6 @@ def test_shell_dump_with_full_text_table_is_loaded(node, crew):
 
 
 def test_failing_shell_dump_changes_nothing(crew):
-    reply = load(crew, SHELL_DUMP.format(options=", content=" + 4 * "'"))
-    assert "load the database file instead" in reply.results[0]["error"]
     for wrong, error in (("nonsense;", 'near "nonsense": syntax error'),
                          ("PRAGMA hard_heap_limit=1;", "not authorized"),
                          ("VACUUM INTO '/tmp/x';", "cannot VACUUM from within a transaction"),

@@ -200,8 +200,8 @@ TEST(CommandTest, RequestWithUnknownFieldIsRefused) {
     while (reader.next()) continue;
     return reader.ok();
   };
-  EXPECT_TRUE(is_read([](auto& to) { to.add_uint32(1, 8191); }, true));
-  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 8192); }, true));
+  EXPECT_TRUE(is_read([](auto& to) { to.add_uint32(1, 16383); }, true));
+  EXPECT_FALSE(is_read([](auto& to) { to.add_uint32(1, 16384); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, true));
   EXPECT_FALSE(is_read([](auto& to) { to.add_string(9, "new"); }, false));
   EXPECT_FALSE(is_read([](auto& to) { protozero::pbf_writer(to, 2).add_string(9, "new"); }, false));

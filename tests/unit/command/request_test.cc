@@ -43,7 +43,8 @@ TEST(RequestTest, FlagsKeepTheirBits) {
                                          {{.keeps_session = true}, 512, 0, 4},
                                          {{.is_all_or_nothing = true}, 1024, 16, 4},
                                          {{.spreads_keys = true}, 2048, 32, 5},
-                                         {{.is_of_tool = true}, 4096, 0, 6}}) {
+                                         {{.is_of_tool = true}, 4096, 0, 6},
+                                         {{.fills_shadow_tables = true}, 8192, 0, 9}}) {
     Bytes stored;
     protozero::pbf_writer(stored).add_uint32(1, row.bit);
     EXPECT_EQ(first_request(batch_of({}, row.flags)), stored) << row.bit;

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/text_encoding.h"
 #include "common/sql/statements.h"
+#include "storage/command/level.h"
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
@@ -64,6 +65,17 @@ Result<Bytes> rewrite_dump(const Bytes& sql, LocalNode& node, const PooledReader
     log("http", "cannot remove a temporary database: {}", removed.text());
   }
   return rewritten;
+}
+
+Status may_fill_shadow_tables(LocalNode& node, const command::User& sender,
+                              const std::string& table) {
+  const std::string what = "the contentless full-text table " + table;
+  if (sender.view().is_limited()) {
+    return invalid("not authorized: a limited user cannot load " + what);
+  }
+  if (command::loads_shadow_tables(node.member().level())) return {};
+  return invalid("SQL text can restore " + what +
+                 " only from cluster level 9 on: finish the upgrade, or load the database file");
 }
 
 // The response as if the text had run and failed with `error`.
@@ -171,10 +183,15 @@ void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalN
   sqlite::drop_tables_of_vector_indexes(*sql);
   sqlite::wrap_in_transaction(*sql);
   options.names_error_line = true;
-  if (sqlite::writes_schema(*sql)) {
+  if (sqlite::writes_schema(*sql) || sqlite::first_table_with_filled_shadows(*sql)) {
     options.names_error_line = false;  // the new text has other lines
     sql = rewrite_dump(*sql, node, reader);
     if (!sql.ok()) return reply->send(failed_text(options, sql.error().text(), served_by));
+    if (const auto table = sqlite::first_table_with_filled_shadows(*sql)) {
+      const Status allowed = may_fill_shadow_tables(node, sender, *table);
+      if (!allowed.ok()) return reply->send(failed_text(options, allowed.text(), served_by));
+      options.flags.fills_shadow_tables = true;
+    }
     // A short dump can compute many rows.
     held = node.memory().admit(cost.of(*sql), needed / RequestMemory::kCopies, reply);
     if (!held.ok()) return reply->send(refused(options, held));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -14,6 +15,7 @@
 #include "common/base/check.h"
 #include "common/base/text.h"
 #include "common/sql/scanner.h"
+#include "storage/sqlite/text/virtual_table.h"
 
 namespace rqlite::sqlite {
 namespace {
@@ -98,7 +100,7 @@ class Dump {
            });
   }
 
-  // Fills tables_ with the tables to write, in order.
+  // Fills tables_ with the tables to write, in order, and shadows_ with all shadow tables.
   Error find_tables() {
     struct Kind {
       bool is_shadow;
@@ -122,7 +124,11 @@ class Dump {
           table.is_virtual = table.last = row.column(2).integer == 0;
           table.without_rowid = kind.without_rowid;
           any_autoincrement |= has_autoincrement(table);
-          if (!kind.is_shadow && is_wanted(table.name)) tables_.push_back(std::move(table));
+          if (kind.is_shadow) {
+            shadows_.push_back(std::move(table));
+          } else if (is_wanted(table.name)) {
+            tables_.push_back(std::move(table));
+          }
         });
     if (!error.ok()) return error;
 
@@ -165,13 +171,44 @@ class Dump {
     } else {
       write_statement(table.sql);
     }
-    Error error = write_rows(table);
-    // An error of one module, such as a missing table that it needs, must not prevent the rest.
-    if (table.is_virtual && error.fault == Fault::kStatement) {
-      out_.text("-- rows that cannot be read: " + one_line(error.text) + "\n");
-      return {};
+    return table.is_virtual ? write_virtual_rows(table) : write_rows(table);
+  }
+
+  Error write_virtual_rows(const Table& table) {
+    const VirtualTable declared = VirtualTable::parse(table.sql).value_or(VirtualTable());
+    if (declared.is_contentless()) return write_shadow_tables(table);
+    Error error = declared.module == "fts5" ? write_settings(table) : Error();
+    // An index may leave out rows of its content table, such as drafts.
+    const std::string sizes = table.name + "_docsize";
+    std::string filter;
+    if (declared.content && std::ranges::contains(shadows_, sizes, &Table::name)) {
+      filter = " WHERE rowid IN (SELECT rowid FROM main." + sql::quoted_name(sizes) + ")";
     }
-    return error;
+    if (error.ok()) error = write_rows(table, filter);
+    if (error.fault != Fault::kStatement) return error;
+    // An error of one module, such as a missing table that it needs, must not prevent the rest.
+    out_.text(std::string(kUnreadableRows) + one_line(error.text) + "\n");
+    return {};
+  }
+
+  Error write_shadow_tables(const Table& owner) {
+    for (const Table& shadow : shadows_) {
+      // SQLite finds the owner in the same way.
+      if (!equal_ignoring_case(shadow.name.substr(0, shadow.name.rfind('_')), owner.name)) continue;
+      out_.text("DELETE FROM " + sql::quoted_name(shadow.name) + ";\n");
+      if (Error error = write_rows(shadow); !error.ok()) return error;
+    }
+    return {};
+  }
+
+  // Such as `rank`, which orders the results of a search.
+  Error write_settings(const Table& table) {
+    const std::string name = sql::quoted_name(table.name);
+    return read("SELECT k, v FROM main." + sql::quoted_name(table.name + "_config") +
+                    " WHERE k != 'version'",
+                [&](const Statement& row) {
+                  write_row("INSERT INTO " + name + "(" + name + ",rank) VALUES(", row);
+                });
   }
 
   void write_statement(const std::string& sql) {
@@ -179,7 +216,8 @@ class Dump {
     out_.text(end_of(sql));
   }
 
-  Error write_rows(const Table& table) {
+  // `filter` is a WHERE clause, or empty.
+  Error write_rows(const Table& table, const std::string& filter = "") {
     const std::string name = sql::quoted_name(table.name);
     std::string columns;
     bool has_rowid_column = false;
@@ -213,14 +251,17 @@ class Dump {
     }
 
     const std::string start = "INSERT INTO " + target + " VALUES(";
-    return read("SELECT " + columns + " FROM " + source, [&](const Statement& row) {
-      out_.text(start);
-      for (int i = 0, count = row.column_count(); i < count; i++) {
-        if (i > 0) out_.text(",");
-        out_.value(row.column(i));
-      }
-      out_.text(");\n");
-    });
+    return read("SELECT " + columns + " FROM " + source + filter,
+                [&](const Statement& row) { write_row(start, row); });
+  }
+
+  void write_row(const std::string& start, const Statement& row) {
+    out_.text(start);
+    for (int i = 0, count = row.column_count(); i < count; i++) {
+      if (i > 0) out_.text(",");
+      out_.value(row.column(i));
+    }
+    out_.text(");\n");
   }
 
   // `name` is quoted. SQLite does not compile changes of a virtual table that is not writable.
@@ -247,6 +288,7 @@ class Dump {
   const std::span<const std::string> only_;
   SqlWriter out_;
   std::vector<Table> tables_;
+  std::vector<Table> shadows_;
 };
 
 }  // namespace

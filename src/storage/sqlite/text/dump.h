@@ -10,6 +10,7 @@
 namespace rqlite::sqlite {
 
 inline constexpr std::string_view kDumpStart = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n";
+inline constexpr std::string_view kUnreadableRows = "-- rows that cannot be read: ";
 
 // Writes the main database as SQL text that creates an equal database when run in an empty one.
 // `tables` limits it to the tables and views with these names, in any case, with their indexes and
@@ -30,10 +31,11 @@ inline constexpr std::string_view kDumpStart = "PRAGMA foreign_keys=OFF;\nBEGIN 
 // - If a CREATE text ends in a comment, its `;` is placed outside of the comment.
 // - Virtual tables come after the others, because they may be based on ordinary ones. Rows are
 //   INSERT INTO "name"(rowid,"a","b") VALUES(...); because others refer to them by rowid. Shadow
-//   tables are omitted: only the module may write to them, and it fills them again from the rows.
-//   The sqlite3 shell restores them with PRAGMA writable_schema, which this server does not allow.
-//   So the index of a contentless FTS table is lost. Read-only modules get no rows, and an
-//   unreadable one gets a comment with the error.
+//   tables are omitted, because the module fills them again from the rows. An index of external
+//   content gets only the rows that it has now, and an FTS5 table also its settings. Read-only
+//   modules get no rows, and an unreadable one gets a comment that begins with kUnreadableRows.
+// - A contentless full-text table has no rows to index again. So each of its shadow tables gets
+//   DELETE FROM "name"; and its rows. Only a load can run these: see shell_dump.h.
 //
 // SQLite runs no statement longer than a gigabyte, so a row with a blob of half that size can be
 // written here, but not run.

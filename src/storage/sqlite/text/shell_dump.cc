@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include <map>
 #include <memory>
+#include <vector>
 
 #include "common/base/file_system.h"
 #include "common/base/text.h"
@@ -15,12 +17,14 @@
 #include "storage/sqlite/meter.h"
 #include "storage/sqlite/text/dump.h"
 #include "storage/sqlite/text/sql_text.h"
+#include "storage/sqlite/text/virtual_table.h"
 
 namespace rqlite::sqlite {
 namespace {
 
 constexpr std::string_view kWritableSchema = "writable_schema";
-constexpr const char* kOnlyDumps = "A text with PRAGMA writable_schema must be a complete dump";
+constexpr const char* kOnlyDumps =
+    "A text with PRAGMA writable_schema, or that fills shadow tables, must be a complete dump";
 
 using Database = std::unique_ptr<sqlite3, decltype(&close_with_extensions)>;
 
@@ -112,30 +116,29 @@ Result<std::string> run(const std::string& sql, const std::string& path,
   return lost;
 }
 
-// Whether the CREATE text of a full-text table declares it contentless.
-bool has_no_content(std::string_view sql) {
-  std::string squeezed = to_lower(sql);
-  std::erase_if(squeezed, [](char c) { return kJsonBlanks.find(c) != std::string_view::npos; });
-  return squeezed.find("content=''") != std::string::npos ||
-         squeezed.find("content=\"\"") != std::string::npos;
-}
-
-Status check_that_rows_tell_all(Connection& connection) {
-  std::string_view sql =
-      "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
-  Error error;
-  Statement tables = connection.prepare(sql, false, error);
-  while (error.ok() && tables.step(error) == Statement::Step::kRow) {
-    if (!has_no_content(tables.column(1).bytes)) continue;
-    return invalid("the full-text table " + std::string(tables.column(0).bytes) +
-                   " has an index without content, which SQL text cannot restore: load the "
-                   "database file instead");
+// The members build all other indexes from rows, but take these as they are.
+Status check_contentless_indexes(Connection& connection) {
+  std::vector<std::string> names;
+  Error error = connection.for_each_row(
+      "SELECT sql FROM sqlite_schema WHERE type = 'table' AND rootpage = 0",
+      [&names](const Statement& row) {
+        const std::optional<VirtualTable> table = VirtualTable::parse(row.column(0).bytes);
+        if (table && table->is_contentless()) names.push_back(table->name);
+      });
+  if (!error.ok()) return invalid(error.text);
+  for (const std::string& name : names) {
+    std::string finding;
+    error = connection.for_each_row(
+        "PRAGMA integrity_check(" + sql::quoted_name(name) + ")",
+        [&finding](const Statement& row) { finding = row.column(0).bytes; });
+    if (!error.ok()) finding = error.text;
+    if (finding != "ok") return invalid("the full-text table " + name + " is corrupt: " + finding);
   }
-  return error.ok() ? Status() : invalid(error.text);
+  return {};
 }
 
 Result<std::string> text_of(Connection& connection, std::uint64_t bytes_max) {
-  RETURN_IF_ERROR(check_that_rows_tell_all(connection));
+  RETURN_IF_ERROR(check_contentless_indexes(connection));
   std::string dump;
   RETURN_IF_ERROR(write_dump(connection, {}, [&dump, bytes_max](std::string_view piece) {
     if (dump.size() + piece.size() > bytes_max) {
@@ -162,6 +165,23 @@ bool writes_schema(std::string_view sql) {
     }
   }
   return false;
+}
+
+std::optional<std::string> first_table_with_filled_shadows(std::string_view sql) {
+  if (sql.find("DELETE FROM") == std::string_view::npos) return std::nullopt;  // as dumps spell it
+  std::map<std::string, std::string> owners;  // by the name of a shadow table, in lower case
+  sql::StatementReader reader(sql);
+  while (const auto statement = reader.next()) {
+    if (const std::optional<VirtualTable> table = VirtualTable::parse(statement->text)) {
+      const std::string shadow = table->sure_shadow_table();
+      if (!shadow.empty()) owners[to_lower(shadow)] = table->name;
+    }
+    sql::Scanner scanner(statement->text);
+    if (scanner.next() != "DELETE" || scanner.next() != "FROM") continue;
+    const auto found = owners.find(to_lower(sql::unquoted(scanner.next())));
+    if (found != owners.end()) return found->second;
+  }
+  return std::nullopt;
 }
 
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,11 +11,14 @@
 
 namespace rqlite::sqlite {
 
-// Dumps of the sqlite3 shell. For virtual tables (full-text search, R-tree) they write directly to
-// the schema and to the module's own tables, which client statements must not do.
+// Dumps that restore virtual tables (full-text search, R-tree) as client statements must not: those
+// of the sqlite3 shell write directly to the schema and to the shadow tables of the module. Those
+// of rqlite write only to the shadow tables, as ours do for a contentless index.
 
-// Whether `sql` enables that.
+// Whether `sql` enables writes to the schema.
 bool writes_schema(std::string_view sql);
+// The first virtual table that `sql` creates and whose shadow tables it then empties, to fill them.
+std::optional<std::string> first_table_with_filled_shadows(std::string_view sql);
 
 // What a conversion may use.
 struct DumpLimits {
@@ -22,13 +26,13 @@ struct DumpLimits {
   std::function<bool()> is_ended;
 };
 
-// Converts such a dump to one that needs no special rights: runs `sql`, a complete dump, in a new
-// database at `path`, and writes that database as write_dump() does. The caller must delete the
+// Converts such a dump: runs `sql`, a complete dump, in a new database at `path`, and writes that
+// database as write_dump() does. The result fills only the shadow tables of contentless indexes,
+// which it has created itself, and which have passed SQLite's check. The caller must delete the
 // file after success and after an error.
 //
 // Returns kInvalid, with SQLite's message, if `sql` fails there, edits rows of the schema or
-// exceeds `limits`, or if its result cannot be written as SQL: a contentless full-text table has
-// only its index. Blocks.
+// exceeds `limits`, or if such an index is corrupt. Blocks.
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,
                                        const Extensions& extensions, const DumpLimits& limits);
 
