@@ -63,7 +63,7 @@ def test_module_uses_only_modules_that_are_declared_before_it():
         seen.add(module)
 
 
-def test_tools_use_nothing_of_the_server_but_the_grammar_of_sqlite():
+def test_tools_use_nothing_of_the_server_but_sqlite():
     for module, uses in declared().items():
         if layer_of(module) == "tools":
             assert {each for each in uses if layer_of(each) not in ("common", "tools")} <= {"sqlite"}, module

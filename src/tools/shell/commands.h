@@ -91,6 +91,9 @@ Status boot_from(Session& session, const std::string& argument);
 Status read_statements(Session& session, const std::string& argument);
 Status restore_from(Session& session, const std::string& argument);
 
+// In restore_table_command.cc.
+Status restore_table(Session& session, const std::string& argument);
+
 // In dry_run_command.cc.
 Status dry_run(Session& session, const std::string& argument);
 

@@ -62,7 +62,7 @@ terminal::Completions Completer::complete(std::string_view line) const {
     found.begin = line.rfind(' ') + 1;
     const std::string word(line.substr(found.begin));
     if (is_one_of(command->name, {".backup", ".boot", ".dump", ".import", ".once", ".output",
-                                  ".read", ".restore", ".sysdump"})) {
+                                  ".read", ".restore", ".restore-table", ".sysdump"})) {
       found.words = file_names(word);
       // The second argument is a table.
       const bool may_be_table = line.substr(blank + 1).find(' ') != std::string_view::npos;

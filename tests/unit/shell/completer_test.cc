@@ -24,7 +24,8 @@ class CompleterTest : public ::testing::Test {
 };
 
 TEST_F(CompleterTest, CommandsAndTheirArguments) {
-  EXPECT_THAT(words(".re"), ElementsAre(".read", ".ready", ".reap", ".remove", ".restore"));
+  EXPECT_THAT(words(".re"),
+              ElementsAre(".read", ".ready", ".reap", ".remove", ".restore", ".restore-table"));
   EXPECT_THAT(words(".mode "), IsSupersetOf({"box", "csv", "line"}));
   EXPECT_THAT(words(".tab"), ElementsAre(".tables"));
   EXPECT_THAT(words(".schema o"), ElementsAre("orders"));
