@@ -17,11 +17,13 @@ NEW_TEXT = "INSERT INTO f(rowid, v) VALUES(5001, 'more whales')"
 KINDS = {
     "fts5": ("CREATE VIRTUAL TABLE f USING fts5(v);" + TEXTS, SEARCH, NEW_TEXT),
     "fts4": ("CREATE VIRTUAL TABLE f USING fts4(v);" + TEXTS, SEARCH, NEW_TEXT),
-    "contentless": ("CREATE VIRTUAL TABLE f USING fts5(v, content='', tokenize=porter);" + TEXTS, SEARCH, NEW_TEXT),
+    "contentless": ("CREATE VIRTUAL TABLE f USING fts5(v, content='', tokenize=porter);" + TEXTS,
+                    SEARCH, NEW_TEXT),
     "contentless fts4": ('CREATE VIRTUAL TABLE f USING fts4(v, content="");' + TEXTS, SEARCH, NEW_TEXT),
     "some external rows": (POSTS + "CREATE VIRTUAL TABLE f USING fts5(v, content=posts, content_rowid=id);"
                            "INSERT INTO f(rowid, v) VALUES(4, 'whales');", SEARCH, NEW_TEXT),
-    "own rank": ("CREATE VIRTUAL TABLE f USING fts5(u, v); INSERT INTO f VALUES('whales', 'a'), ('a', 'whales');"
+    "own rank": ("CREATE VIRTUAL TABLE f USING fts5(u, v);"
+                 "INSERT INTO f VALUES('whales', 'a'), ('a', 'whales');"
                  "INSERT INTO f(f, rank) VALUES('rank', 'bm25(1, 10)');",
                  "SELECT rowid FROM f('whales') ORDER BY rank", NEW_TEXT),
     "rtree": ("CREATE VIRTUAL TABLE f USING rtree(id, low, high); INSERT INTO f VALUES(7, 1, 2), (8, 6, 9);",
@@ -43,7 +45,8 @@ def dump_of_rqlite(path, _=None):
     """It creates no shadow table, but empties and fills each."""
     lines = ["PRAGMA foreign_keys=OFF", "BEGIN TRANSACTION"]
     with closing(sqlite3.connect(path)) as source:
-        for name, sql in source.execute("SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY 1"):
+        tables = source.execute("SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY 1")
+        for name, sql in tables:
             lines.append(f'DELETE FROM "{name}"' if name.startswith("f_") else sql)
             for row in source.execute(f"SELECT * FROM {name}") if name != "f" else ():
                 values = (source.execute("SELECT quote(?)", [each]).fetchone()[0] for each in row)

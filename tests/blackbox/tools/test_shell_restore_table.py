@@ -16,7 +16,8 @@ SCHEMA = ("CREATE TABLE orders(id INTEGER PRIMARY KEY, item)", "CREATE UNIQUE IN
           "CREATE VIEW all_orders AS SELECT * FROM orders",
           "CREATE VIRTUAL TABLE search USING fts5(a, content='')",
           "CREATE VIRTUAL TABLE broken USING fts5(a, content=gone)",
-          "INSERT INTO search(rowid, a) VALUES(7, 'whale')", "INSERT INTO broken(rowid, a) VALUES(7, 'whale')")
+          "INSERT INTO search(rowid, a) VALUES(7, 'whale')",
+          "INSERT INTO broken(rowid, a) VALUES(7, 'whale')")
 
 
 @pytest.fixture
@@ -30,8 +31,8 @@ def shop(start_node, tmp_path):
     def run(command):
         variables = environment(tmp_path) | {"RQLITE_HOST": f"http://{node.address}",
                                              "PATH": f"{Path(RQLITE).parent}:/usr/bin:/bin"}
-        return subprocess.run(["sh", "-c", command], cwd=tmp_path, env=variables, capture_output=True, text=True,
-                              timeout=60, check=False)
+        return subprocess.run(["sh", "-c", command], cwd=tmp_path, env=variables, capture_output=True,
+                              text=True, timeout=60, check=False)
 
     return node.client, run
 
@@ -66,8 +67,10 @@ def test_mistakes_change_nothing_and_fail(shop, tmp_path):
     for arguments, error in (("bakup.sqlite orders", "no such file"), ("packed orders", "unpack it first"),
                              ("half orders", "malformed"), ("empty orders", "not a SQLite file"),
                              ("backup.sqlite later", "has no table later"), ("backup.sqlite", "usage"),
-                             ("backup.sqlite all_orders", "has no table"), ("backup.sqlite orders lines", "usage"),
-                             ("backup.sqlite search_data", "has no table"), ("backup.sqlite broken", "cannot read")):
+                             ("backup.sqlite all_orders", "has no table"),
+                             ("backup.sqlite orders lines", "usage"),
+                             ("backup.sqlite search_data", "has no table"),
+                             ("backup.sqlite broken", "cannot read")):
         done = run(f"echo '.restore-table {arguments}' | rqlite")
         assert done.returncode == 1 and error in done.stdout + done.stderr, done
     assert client.send("GET", "/db/backup?fmt=sql").body == before
