@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <map>
 
@@ -624,6 +625,42 @@ TEST(SpoolerCorruption, OneCorruptByteCostsAtMostItsRequest) {
     }
     ASSERT_EQ(node.cluster.executed, names) << "byte " << at;
   }
+}
+
+TEST_F(SpoolerTest, ErasureWaitsForEarlierRequestsAndLeavesNoneOfThem) {
+  const auto is_on_disk = [this](const std::string& name) {
+    return std::ranges::any_of(copy_spool(),
+                               [&](const auto& each) { return each.second.contains(name); });
+  };
+  Names earlier;
+  for (int i = 0; i < 4; i++) {
+    earlier.append_range(push_many(3));
+    settle();
+  }
+  earlier.append_range(push_without_leader(2));
+  bool is_erased = false;
+  queue->erase_spool([&] { is_erased = true; });
+  wait(1s);
+  EXPECT_FALSE(is_erased);
+  EXPECT_TRUE(is_on_disk(earlier.back()));
+
+  cluster.has_leader = true;
+  settle();
+  EXPECT_TRUE(is_erased);
+  for (const std::string& name : earlier) EXPECT_FALSE(is_on_disk(name)) << name;
+  EXPECT_EQ(cluster.executed, earlier);
+}
+
+TEST_F(SpoolerTest, RequestsAroundAnErasureSurviveACrash) {
+  Names names = push_without_leader(2);
+  queue->erase_spool([] {});
+  work();
+  names.append_range(push_many(2));
+  restart();
+  cluster.has_leader = true;
+  settle();
+  EXPECT_EQ(cluster.executed, names);
+  EXPECT_EQ(names.size(), 4U);
 }
 
 }  // namespace

@@ -37,6 +37,14 @@ Status do_something(LogFixture& log, Random& random) {
     case 5:
       if (random.chance(0.2)) return log.install_snapshot(last + random.below(5), term + 1);
       return log.append(last + 1, 1, term, random.below(30'000));
+    case 6:
+      if (random.chance(0.3)) {
+        const Status status = log.log->begin_erasure();
+        if (status.code() == Code::kUnavailable) return {};
+        log.broken = !status.ok() && status.code() != Code::kDiskFull;
+        return status;
+      }
+      return {};
     default:
       return log.append(last + 1, 1 + random.below(4), term, random.below(700));
   }

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "raft/log_fixture.h"
 
 namespace rqlite::raft {
@@ -335,6 +337,46 @@ TEST_F(SegmentLogGrowthTest, LogThatBeganAtFullSizeStaysThere) {
   reopen();
   ASSERT_TRUE(append_each(1, 30, 1, 1000).ok());
   EXPECT_THAT(sizes_kib(), ElementsAre(32, 32, 32));
+}
+
+TEST_F(SegmentLogTest, ErasureLeavesNoEarlierEntryInAnyFile) {
+  const auto is_on_disk = [this](BytesView data) {
+    return std::ranges::any_of(
+        names(), [&](const std::string& name) { return content(name).contains(data); });
+  };
+  const auto append_secrets = [this](std::uint64_t first, std::uint64_t last) {
+    for (std::uint64_t i = first; i <= last; i++) {
+      LogEntry secret = entry(i, 1, 1000);
+      secret.data.replace(100, 6, "secret");
+      ASSERT_TRUE(append(std::nullopt, {secret}).ok());
+    }
+  };
+  // Some files wait to be reused, and the spare is a reused one.
+  append_secrets(1, 50);
+  take_snapshot(50);
+  append_secrets(51, 60);
+  take_snapshot(58);
+  ASSERT_TRUE(log->begin_erasure().ok());
+  ASSERT_TRUE(append_each(61, 3, 1).ok());
+  take_snapshot(59);
+  EXPECT_EQ(log->last_to_erase(), Index(60));
+  EXPECT_TRUE(is_on_disk("secret"));
+  take_snapshot(60);
+  EXPECT_EQ(log->last_to_erase(), std::nullopt);
+  EXPECT_FALSE(is_on_disk("secret"));
+  reopen();
+  EXPECT_EQ(entries(), "61:1 62:1 63:1");
+}
+
+TEST_F(SegmentLogTest, ErasureOfAllEntriesKeepsTheVote) {
+  ASSERT_TRUE(vote(7, 2).ok());
+  ASSERT_TRUE(append(1, 3, 7).ok());
+  reopen();
+  ASSERT_TRUE(log->begin_erasure().ok());
+  take_snapshot(3);
+  EXPECT_EQ(log->last_to_erase(), std::nullopt);
+  reopen();
+  EXPECT_EQ(recovered.hard_state, (HardState{Term(7), RaftId(2), Index()}));
 }
 
 }  // namespace
