@@ -2,9 +2,6 @@
 
 #include <utility>
 
-#include "common/base/json_text.h"
-#include "common/base/log.h"
-
 namespace rqlite::auth {
 
 Gate::Gate(std::shared_ptr<const Credentials> credentials,
@@ -44,10 +41,7 @@ Decision Gate::check(const std::string& client, const std::optional<Login>& logi
   std::string user = login ? login->user : "";
   if (tokens && login) {
     const TokenOutcome token = tokens->verify(login->token, clock_.wall_now());
-    if (token.claims) {
-      user = token.claims->subject.value_or("");
-      warn_if_endless(*token.claims);
-    }
+    if (token.claims) user = token.claims->subject.value_or("");
     decision = token.claims ? credentials->check_token(*token.claims, needs)
                             : Decision{.why = token.refusal};
   } else {
@@ -57,14 +51,6 @@ Decision Gate::check(const std::string& client, const std::optional<Login>& logi
   if (!tokens && !login->token.empty()) decision.why = "this node has no key for tokens";
   if (need == Need::kRequired) refused_.add(user, client, decision.why);
   return decision;
-}
-
-void Gate::warn_if_endless(const Claims& claims) {
-  if (claims.expires < kMillisecondsFrom || has_warned_of_milliseconds_.exchange(true)) return;
-  warn(
-      "http",
-      R"(a token{} never expires: its claim "exp" is {}, and must count seconds, not milliseconds)",
-      claims.subject ? " of user " + json_string(*claims.subject) : "", claims.expires.value_or(0));
 }
 
 HashQueue::Placement Gate::verify(const std::string& client, const Login& login, Needs needs,

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -72,13 +71,10 @@ class Gate {
  private:
   // Hashes the password whose turn it is.
   void hash_next() EXCLUDES(mutex_);
-  // Warns, once, of a token whose issuer has counted milliseconds.
-  void warn_if_endless(const Claims& claims);
 
   const bool has_file_;  // of either kind
   const Clock& clock_;
   RefusedLogins refused_;
-  std::atomic<bool> has_warned_of_milliseconds_{false};
 
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ GUARDED_BY(mutex_);

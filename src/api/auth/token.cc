@@ -21,6 +21,8 @@ using Members = std::map<std::string_view, simdjson::dom::element>;
 constexpr std::string_view kMalformedToken = "the token is malformed";
 // Issuers set "nbf" to the present time of their own clock, which may be ahead.
 constexpr std::int64_t kStartLeewaySeconds = 30;
+// As seconds, this is after the year 30000. As milliseconds, it is in 2001.
+constexpr std::int64_t kMillisecondsFrom = 1'000'000'000'000;
 
 TokenOutcome refused_token(std::string_view why) { return {.refusal = why}; }
 
@@ -88,6 +90,9 @@ TokenOutcome parse_claims(std::string_view json) {
   }
   if (!read_member(*members, "exp", claims.expires)) {
     return refused_token(R"(the token is malformed: its claim "exp" must be a number)");
+  }
+  if (claims.expires >= kMillisecondsFrom) {
+    return refused_token(R"(the token's claim "exp" must count seconds, not milliseconds)");
   }
   if (!read_member(*members, "nbf", claims.not_before)) {
     return refused_token(R"(the token is malformed: its claim "nbf" must be a number)");

@@ -27,9 +27,6 @@ struct Claims {
   friend bool operator==(const Claims&, const Claims&) = default;
 };
 
-// As seconds, this is after the year 30000. As milliseconds, it is in 2001.
-inline constexpr std::int64_t kMillisecondsFrom = 1'000'000'000'000;
-
 // The claims of a token, or why it is refused.
 struct TokenOutcome {
   std::optional<Claims> claims = std::nullopt;

@@ -105,11 +105,11 @@ def test_token_without_a_name_is_refused_on_request_and_otherwise_causes_a_warni
     assert "requires -auth and" in run("-auth-jwt-require-user", site.users.parent).stderr
 
 
-def test_expiry_in_milliseconds_causes_one_warning(site):
+def test_token_with_an_expiry_in_milliseconds_is_refused(site):
     site.start(SENSORS)
     token = bearer(site.key.sign({"sub": "sensor-1", "exp": int(time.time() * 1000)}))
-    assert [site.name_of(token) for _ in range(3)] == ["sensor-1"] * 3
-    assert site.node.log().count('a token of user "sensor-1" never expires') == 1
+    reply = site.post(token, "/db/query", ["SELECT 1"])
+    assert reply.status == 401 and "not milliseconds" in reply.text
 
 
 def test_removed_user_does_not_continue_under_its_name_with_the_rights_of_everybody(site):

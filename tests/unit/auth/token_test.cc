@@ -58,6 +58,12 @@ TEST_F(TokenTest, TimeOfIssueThatIsNoNumberOfSecondsCountsAsMissing) {
     EXPECT_EQ(parse_claims(payload).claims, Claims()) << payload;
 }
 
+TEST_F(TokenTest, ExpiryInMillisecondsIsRefused) {
+  EXPECT_EQ(refusal(issue_token({.expires = 1'799'064'000'000}, key_)),
+            R"(the token's claim "exp" must count seconds, not milliseconds)");
+  EXPECT_EQ(refusal(issue_token({.expires = 253'402'300'799}, key_)), "");  // the year 9999
+}
+
 TEST_F(TokenTest, VerifierMayRequireASubject) {
   const TokenVerifier strict(*PublicKey::parse_all(key_.public_pem()), {.requires_subject = true});
   EXPECT_FALSE(strict.verify(issue_token({}, key_), at(0)).claims);
