@@ -86,8 +86,10 @@ int run_token_command(const std::vector<std::string>& arguments, const Clock& cl
   Flags flags;
   flags.add("key", &options.key, "PEM file with the Ed25519 private key");
   if (action != "keygen") {
-    flags.add("user", &options.user,
-              "User whose permissions in the -auth file the token has. If not set, any SQL");
+    flags.add(
+        "user", &options.user,
+        "User whose permissions in the -auth file the token has. If not set, any SQL, but only "
+        "on a node without named users");
     flags.add("read-only", &options.reads_only, "The token cannot change anything");
     flags.add("expires-in", &options.lifetime, "Time until the token expires, such as 8h or 30d");
   }

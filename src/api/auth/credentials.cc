@@ -33,7 +33,10 @@ Credentials::Credentials(const std::vector<UserEntry>& entries)
     if (entry.user == "*") everybody_ = entry;
   }
   anonymous_ = make_user({.user = "", .password = {}, .permissions = {}});
-  without_subject_ = make_user({.user = "", .password = {}, .permissions = kSql});
+  const auto is_everybody = [](const UserEntry& entry) { return entry.user == "*"; };
+  if (!entries.empty() && std::ranges::all_of(entries, is_everybody) && everybody_.limits.empty()) {
+    without_subject_ = make_user({.user = "", .password = {}, .permissions = kSql});
+  }
   for (const UserEntry& entry : entries) {
     if (entry.is_pattern) patterns_.set(entry.prefix(), make_user(entry));
   }
@@ -126,9 +129,9 @@ Decision Credentials::verify(const std::optional<Login>& login, Needs needs) con
 }
 
 Decision Credentials::check_token(const Claims& claims, Needs needs) const {
-  const User* user = &without_subject_;
-  if (claims.subject) user = claims.subject == "*" ? nullptr : find_or_match(*claims.subject);
-  if (user == nullptr) return {.why = "the token's subject is not a user"};
+  if (!claims.subject && !without_subject_) return {.why = kTokenNamesNoUser};
+  const User* user = claims.subject ? find_or_match(*claims.subject) : &*without_subject_;
+  if (user == nullptr || claims.subject == "*") return {.why = "the token's subject is not a user"};
   if (user->is_shut_out) return {.why = "the token's user has no permissions"};
   if (user->tokens_issued_after) {
     if (!claims.issued) return {.why = R"(this user's tokens need the claim "iat", in seconds)"};

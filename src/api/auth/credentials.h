@@ -65,7 +65,8 @@ class Credentials {
   // connections. The caller limits the number of waiting requests.
   [[nodiscard]] Decision verify(const std::optional<Login>& login, Needs needs) const
       EXCLUDES(mutex_);
-  // For the claims of a valid token. One without a subject has kQuery and kExecute.
+  // For the claims of a valid token. One without a subject has kQuery and kExecute, but only if the
+  // file has just the user *, without limits. Elsewhere its issuer may have failed to name a user.
   [[nodiscard]] Decision check_token(const Claims& claims, Needs needs) const;
   // The limits under which this user may write now, even if the user is not limited. The empty name
   // stands for clients without credentials. Without limits if the user is unknown or may not write.
@@ -106,9 +107,9 @@ class Credentials {
   const Digest nobody_;        // of a login that no client can send
   std::map<std::string, User, std::less<>> users_;
   PrefixMap<User> patterns_;
-  UserEntry everybody_;         // the user *
-  User anonymous_;              // a client without a right password
-  User without_subject_;        // a client whose token names no user
+  UserEntry everybody_;                  // the user *
+  User anonymous_;                       // a client without a right password
+  std::optional<User> without_subject_;  // a client whose token names no user
   std::string stand_in_;        // hashed in place of a missing hash; empty: no user has one
   std::size_t hashes_max_ = 0;  // of one user
 

@@ -10,7 +10,10 @@ Gate::Gate(std::shared_ptr<const Credentials> credentials,
       clock_(clock),
       credentials_(std::move(credentials)),
       tokens_(std::move(tokens)) {
-  if (!credentials_) credentials_ = std::make_shared<const Credentials>(std::vector<UserEntry>());
+  if (!credentials_) {
+    const UserEntry everybody{.user = "*", .password = {}, .permissions = {}};
+    credentials_ = std::make_shared<const Credentials>(std::vector{everybody});
+  }
   if (has_file_) hasher_ = std::make_unique<Worker>("http-hasher");
 }
 

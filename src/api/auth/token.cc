@@ -131,7 +131,7 @@ TokenOutcome TokenVerifier::verify(std::string_view token, WallTime now) const {
   TokenOutcome outcome = verify_cached(token);
   if (!outcome.claims) return outcome;
   if (options_.requires_subject && !outcome.claims->subject) {
-    return refused_token(R"(the token must name its user in the claim "sub")");
+    return refused_token(kTokenNamesNoUser);
   }
   const std::int64_t seconds =
       std::chrono::floor<std::chrono::seconds>(now.time_since_epoch()).count();

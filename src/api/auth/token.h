@@ -33,6 +33,9 @@ struct TokenOutcome {
   std::string_view refusal = {};  // a constant
 };
 
+inline constexpr std::string_view kTokenNamesNoUser =
+    R"(the token must name its user in the claim "sub")";
+
 inline constexpr std::size_t kTokenBytesMax = 8 << 10;
 
 // Reads the JSON payload of a token. Refuses claims that restrict access and are not implemented,

@@ -110,11 +110,12 @@ def test_each_user_has_the_tools_and_outcomes_of_its_routes(start_pair, key):
                                ("app:pw", READING + WRITING), ("auditor:pw", READING + HISTORY),
                                ("agent:pw", READING + WRITING), ("viewer:pw", READING)]:
             check_tools_match_routes(node, bearer(login), allowed, basic(*login.split(":")))
-        for flags, allowed in [("", READING + WRITING), ("-user root", TOOLS), ("-read-only", READING),
+        for flags, allowed in [("-user app", READING + WRITING), ("-user root", TOOLS),
                                ("-user agent", READING + WRITING), ("-user root -read-only", READING),
                                ("-user agent -read-only", READING)]:
             check_tools_match_routes(node, bearer(key.issue(*flags.split())), allowed)
-        for headers in {}, bearer("root:wrong"), bearer("hashed:wrong"), bearer(key.sign({"exp": 1})):
+        for headers in ({}, bearer("root:wrong"), bearer("hashed:wrong"), bearer(key.sign({"exp": 1})),
+                        bearer(key.issue())):
             assert Agent(node, headers).send("tools/list").status == 401
 
 

@@ -93,15 +93,10 @@ def test_bad_file_shows_in_status_and_metrics_and_the_old_one_stays(site):
     assert site.gauge() == 0
 
 
-def test_token_without_a_name_is_refused_on_request_and_otherwise_causes_a_warning(site):
-    unnamed = bearer(site.key.issue())
+def test_token_without_a_name_is_refused(site):
     site.start(SENSORS)
-    assert site.post(unnamed, "/db/query", ["SELECT 1"]).status == 200
-    assert "set -auth-jwt-require-user" in site.node.log()
-    site.start(SENSORS, flags=["-auth-jwt-require-user"])
-    reply = site.post(unnamed, "/db/query", ["SELECT 1"])
+    reply = site.post(bearer(site.key.issue()), "/db/query", ["SELECT 1"])
     assert reply.status == 401 and '"sub"' in reply.text
-    assert "set -auth-jwt-require-user" not in site.node.log()
     assert "requires -auth and" in run("-auth-jwt-require-user", site.users.parent).stderr
 
 

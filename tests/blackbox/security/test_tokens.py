@@ -43,7 +43,8 @@ def guarded(make_node, flags):
 
 def test_token_has_the_permissions_of_its_claims_on_each_route(guarded, key):
     reading = {"query", "backup", "status", "ready", "ui"}
-    for issue, granted in [((), {"query", "execute"}), (("-read-only",), {"query"}),
+    for issue, granted in [((), set()), (("-user", "app"), {"query", "execute"}),
+                           (("-user", "app", "-read-only"), {"query"}),
                            (("-user", "root", "-read-only"), reading),
                            (("-user", "root"), {each for route in ROUTES for each in route.needed}),
                            (("-user", "unknown"), set())]:
@@ -54,7 +55,7 @@ def test_token_has_the_permissions_of_its_claims_on_each_route(guarded, key):
 
 
 def test_invalid_token_gets_401_with_the_reason(guarded, key, home):
-    valid = key.sign({"a": "ro", "exp": time.time() + 600})
+    valid = key.sign({"sub": "app", "a": "ro", "exp": time.time() + 600})
     assert ask(guarded, "POST", "/db/query", bearer(valid), READ).status == 200
     header, _, signature = valid.split(".")
     for token, why in [(key.sign({"exp": 1}), "has expired"),
@@ -76,9 +77,10 @@ def test_invalid_token_gets_401_with_the_reason(guarded, key, home):
 
 
 def test_read_only_token_and_limits_hold_for_libsql(guarded, key):
-    for issue, may_insert, may_drop in [(("-read-only",), False, False),
+    for issue, may_insert, may_drop in [(("-user", "app", "-read-only"), False, False),
                                         (("-user", "agent", "-read-only"), False, False),
-                                        (("-user", "agent"), True, False), ((), True, True)]:
+                                        (("-user", "agent"), True, False),
+                                        (("-user", "app"), True, True)]:
         socket = HranaSocket(guarded).start(key.issue(*issue))
         for sql, may in (READ[0], True), (WRITE[0], may_insert), ("DROP TABLE t", may_drop):
             assert (socket.ask("execute", stream_id=0, stmt=statement(sql))["type"] == "response_ok") == may
@@ -95,7 +97,7 @@ def test_expiry_ends_access_and_a_renewed_token_continues(make_node, flags, key)
     eventually(lambda: ask(node, "POST", "/db/query", bearer(token), READ).status == 401, every=0.1)
     assert transaction.run(*READ).status == 401
     assert socket.code(READ[0]) == "UNAUTHORIZED"
-    assert transaction.run(*READ, headers=bearer(key.issue())).status == 404
+    assert transaction.run(*READ, headers=bearer(key.issue("-user", "root"))).status == 404
 
     renewed = key.issue("-user", "app")
     end = {"baton": baton, "requests": [{"type": "execute", "stmt": statement("COMMIT")}]}
@@ -137,7 +139,7 @@ def test_token_works_through_a_follower(make_member, flags, key):
 def test_shell_takes_a_token(guarded, key):
     done = subprocess.run([RQLITED.removesuffix("d"), "-H", guarded.host, "-p", str(guarded.port), "-e",
                            "--command", "SELECT 6 * 7"], capture_output=True, text=True, timeout=20,
-                          env=os.environ | {"RQLITE_TOKEN": key.issue() + "\n"})
+                          env=os.environ | {"RQLITE_TOKEN": key.issue("-user", "app") + "\n"})
     assert done.returncode == 0 and "42" in done.stdout
 
 

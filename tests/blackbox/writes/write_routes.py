@@ -95,7 +95,7 @@ class Trial:
             (home / "public.pem").write_text(key.public)
             self.token = key.issue("-user", self.user, "-expires-in", "1d")
             self.credentials = bearer(self.token)
-            self._flags += ["-auth-jwt-key-file", str(home / "public.pem"), "-auth-jwt-require-user"]
+            self._flags += ["-auth-jwt-key-file", str(home / "public.pem")]
         self._flags += ["-auth", self.save("users.json", [user("root", "all"), app])]
         if self.write.is_long:
             self._flags += ["-extensions-path", str(pause_library)]

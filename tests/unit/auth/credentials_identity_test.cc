@@ -123,8 +123,6 @@ TEST(CredentialsIdentityTest, EitherPasswordIsRightAndStaysCached) {
 
 TEST(CredentialsIdentityTest, TokenHasAtMostThePermissionsOfItsSubject) {
   const Credentials users(entries_of(kAgentEntry + R"(,{"username":"root","perms":["all"]})"));
-  EXPECT_EQ(runs_as(users.check_token({}, {kQuery, kExecute})), " writes");
-  EXPECT_EQ(runs_as(users.check_token({}, {kBackup})), "denied");
   EXPECT_EQ(runs_as(users.check_token({"root"}, Permissions::all())), "root writes");
   EXPECT_EQ(runs_as(users.check_token({"root", true}, {kBackup})), "root");
   EXPECT_EQ(runs_as(users.check_token({"agent", true}, or_limited({kQuery}))), "agent limited");
@@ -137,13 +135,29 @@ TEST(CredentialsIdentityTest, TokenHasAtMostThePermissionsOfItsSubject) {
   }
 }
 
+TEST(CredentialsIdentityTest, TokenWithoutASubjectRunsSqlOnlyWhereNoUserHasAName) {
+  const std::string everybody = R"({"username":"*","perms":["ready"]})";
+  const Credentials unnamed(entries_of(everybody));
+  EXPECT_EQ(runs_as(unnamed.check_token({}, {kQuery, kExecute})), " writes");
+  EXPECT_EQ(runs_as(unnamed.check_token({}, {kBackup})), "denied");
+  for (const std::string& entries :
+       {std::string(), everybody + "," + kAgentEntry,
+        everybody + R"(,{"username":"root","perms":["all"]})",
+        std::string(R"({"usernames":"a*","perms":["limited"],"tables":{"t":["read"]}})"),
+        std::string(R"({"username":"*","perms":["limited"],"tables":{"t":["read"]}})")}) {
+    EXPECT_EQ(Credentials(entries_of(entries)).check_token({}, or_limited({kQuery})).why,
+              kTokenNamesNoUser)
+        << entries;
+  }
+}
+
 TEST(CredentialsIdentityTest, RenewedTokenKeepsItsFingerprint) {
   const Credentials users({{"bob", "pw", {kQuery}}, {"ann", "pw", {kQuery}}});
   const auto fingerprint = [&users](const Claims& claims) {
     return users.check_token(claims, {kQuery}).identity->token_fingerprint;
   };
   EXPECT_EQ(fingerprint({"bob", false, 1}), fingerprint({"bob", false, 2}));
-  for (const Claims& other : {Claims{"ann"}, Claims{"bob", true}, Claims()}) {
+  for (const Claims& other : {Claims{"ann"}, Claims{"bob", true}}) {
     EXPECT_NE(fingerprint({"bob"}), fingerprint(other));
   }
 }
