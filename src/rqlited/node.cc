@@ -176,14 +176,12 @@ Status Node::read_peers() {
 }
 
 Status Node::open_api() {
-  const bool takes_tokens = !options_.auth_jwt_key_file.empty();
   if (!options_.auth.empty()) {
-    users_file_.emplace(options_.auth, takes_tokens && !options_.auth_jwt_require_user,
-                        posix_file_system(), clock_, reload_states_);
+    users_file_.emplace(options_.auth, posix_file_system(), clock_, reload_states_);
   }
   Result<UsersFile::Shared> credentials = users_file_ ? users_file_->open() : UsersFile::Shared();
   if (!credentials.ok()) return credentials.error().with_context("failed to get credential store");
-  if (takes_tokens) {
+  if (!options_.auth_jwt_key_file.empty()) {
     token_keys_file_.emplace(
         options_.auth_jwt_key_file,
         auth::TokenVerifier::Options{.requires_subject = options_.auth_jwt_require_user},

@@ -1,6 +1,5 @@
 #include "rqlited/users_file.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <vector>
@@ -32,18 +31,11 @@ void warn_of_entries(const std::string& path, const std::vector<auth::UserEntry>
   }
 }
 
-Result<UsersFile::Shared> parse_users(bool admits_unnamed_tokens, const std::string& path,
-                                      const Bytes& text) {
+Result<UsersFile::Shared> parse_users(const std::string& path, const Bytes& text) {
   std::vector<std::string> warnings;
   const Result<std::vector<auth::UserEntry>> entries =
       auth::parse_credentials_file(text, &warnings);
   if (!entries.ok()) return entries.error();
-  const auto is_limited = [](const auth::UserEntry& entry) { return !entry.limits.empty(); };
-  if (admits_unnamed_tokens && std::ranges::any_of(*entries, is_limited)) {
-    warnings.emplace_back(
-        "it has limited users, but a token that names no user may run any SQL: set "
-        "-auth-jwt-require-user");
-  }
   for (const std::string& warning : warnings) warn("rqlited", "{}: {}", path, warning);
   warn_of_entries(path, *entries);
   return std::make_shared<const auth::Credentials>(*entries);
@@ -58,10 +50,9 @@ Result<TokenKeysFile::Shared> parse_token_keys(auth::TokenVerifier::Options opti
 
 }  // namespace
 
-UsersFile::UsersFile(const std::string& path, bool admits_unnamed_tokens, FileSystem& files,
-                     const Clock& clock, ReloadStates& states)
-    : ReloadedFile(kUsersKind, std::bind_front(parse_users, admits_unnamed_tokens), path, files,
-                   clock, states) {}
+UsersFile::UsersFile(const std::string& path, FileSystem& files, const Clock& clock,
+                     ReloadStates& states)
+    : ReloadedFile(kUsersKind, parse_users, path, files, clock, states) {}
 
 TokenKeysFile::TokenKeysFile(const std::string& path, auth::TokenVerifier::Options options,
                              FileSystem& files, const Clock& clock, ReloadStates& states)

@@ -11,9 +11,7 @@ namespace rqlite::rqlited {
 // The credentials file of -auth. Logs a warning for each likely mistake.
 class UsersFile : public ReloadedFile<auth::Credentials> {
  public:
-  // `admits_unnamed_tokens`: the node has keys, and runs without -auth-jwt-require-user.
-  UsersFile(const std::string& path, bool admits_unnamed_tokens, FileSystem& files,
-            const Clock& clock, ReloadStates& states);
+  UsersFile(const std::string& path, FileSystem& files, const Clock& clock, ReloadStates& states);
 };
 
 // The public keys of -auth-jwt-key-file.

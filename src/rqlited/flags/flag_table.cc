@@ -26,7 +26,7 @@ void declare_flags(Flags& flags, Options& options) {
             "File with the Ed25519 public keys that verify JSON Web Tokens. Enables "
             "authentication. To issue tokens, see rqlited token -h");
   flags.add("auth-jwt-require-user", &options.auth_jwt_require_user,
-            "Refuse tokens that name no user. Otherwise such a token may run any SQL");
+            "Refuse tokens that name no user, even if the -auth file has only the user *");
   flags.add("http-cert", &options.http_cert,
             "PEM file with the certificate of the HTTP API. With -http-key, the API is HTTPS");
   flags.add("http-key", &options.http_key, "PEM file with the private key of -http-cert");

@@ -47,7 +47,7 @@ class UsersFileTest : public ::testing::Test {
   FakeClock clock_;
   CapturedLog log_;
   ReloadStates states_;
-  UsersFile file_{"/users", /*admits_unnamed_tokens=*/false, disk_, clock_, states_};
+  UsersFile file_{"/users", disk_, clock_, states_};
 };
 
 TEST_F(UsersFileTest, AChangeTakesEffectOnce) {
