@@ -15,6 +15,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auth::TokenOutcome payload = auth::parse_claims(text);
   CHECK(payload.claims.has_value() == payload.refusal.empty());
   const auto keys = auth::PublicKey::parse_all(text);
-  CHECK(keys.ok() ? !keys->empty() : keys.error().code() == rqlite::Code::kInvalid);
+  CHECK(keys.ok() || keys.error().code() == rqlite::Code::kInvalid);
   return 0;
 }

@@ -86,7 +86,6 @@ Result<std::vector<PublicKey>> PublicKey::parse_all(std::string_view text) {
     keys.push_back(PublicKey(std::move(key)));
   }
   if (!block.empty()) return invalid("the last PEM block has no end");
-  if (keys.empty()) return invalid("the file has no key");
   return keys;
 }
 

@@ -21,8 +21,8 @@ class PublicKey {
   // An invalid token is tried with each key.
   static constexpr std::size_t kKeysMax = 16;
 
-  // Reads a file with at least one key. Each is a PEM block "PUBLIC KEY", or a line with its 32
-  // bytes in URL-safe base64. Skips empty lines, and those that begin with #.
+  // Reads a file of keys, which may have none. Each is a PEM block "PUBLIC KEY", or a line with its
+  // 32 bytes in URL-safe base64. Skips empty lines, and those that begin with #.
   static Result<std::vector<PublicKey>> parse_all(std::string_view text);
 
   [[nodiscard]] bool verifies(BytesView message, BytesView signature) const;

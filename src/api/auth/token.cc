@@ -173,6 +173,7 @@ TokenOutcome TokenVerifier::verify_cached(std::string_view token) const {
 }
 
 TokenOutcome TokenVerifier::verify_signed(std::string_view token) const {
+  if (keys_.empty()) return refused_token("the file of -auth-jwt-key-file has no key");
   const std::size_t first = token.find('.');
   const std::size_t last = token.rfind('.');
   if (first == last) return refused_token(kMalformedToken);

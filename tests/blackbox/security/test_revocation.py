@@ -80,6 +80,16 @@ def test_one_entry_shuts_out_a_device_or_its_leaked_token(site):
     assert site.name_of(site.token("sensor-2")) == "sensor-2"
 
 
+def test_removing_the_only_key_refuses_its_tokens_also_after_a_restart(site, home):
+    site.start(SENSORS)
+    leaked = site.token("sensor-1")
+    assert site.name_of(leaked) == "sensor-1"
+    (home / "public.pem").write_text("")
+    eventually(lambda: site.name_of(leaked) is None)
+    site.node.restart()
+    assert (site.name_of(leaked), site.name_of(ROOT)) == (None, "root")
+
+
 def test_bad_file_shows_in_status_and_metrics_and_the_old_one_stays(site):
     site.start(SENSORS)
     before, sensor = site.file_state(), site.token("sensor-1")

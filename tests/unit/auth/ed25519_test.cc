@@ -37,7 +37,6 @@ TEST(Ed25519Test, FileMayMixBothFormsWithComments) {
 
 TEST(Ed25519Test, ErrorNamesTheLineButNotTheKey) {
   const PrivateKey key = PrivateKey::generate();
-  EXPECT_EQ(error_of_keys("# none\n"), "the file has no key");
   EXPECT_EQ(error_of_keys(key.pem()), "line 1: a private key; the node needs the public one");
   EXPECT_EQ(error_of_keys(kExampleKey + "\nAAAA"),
             "line 2: not an Ed25519 public key in PEM or URL-safe base64");

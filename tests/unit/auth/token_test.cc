@@ -90,6 +90,14 @@ TEST_F(TokenTest, AnyKeyOfTheFileMaySign) {
   EXPECT_TRUE(both.verify(issue_token({}, other), at(0)).claims);
 }
 
+TEST_F(TokenTest, FileWithoutKeysRefusesAllTokens) {
+  for (const char* text : {"", "\n", "# the key has leaked\n"}) {
+    const TokenVerifier none(*PublicKey::parse_all(text), {});
+    EXPECT_EQ(none.verify(issue_token({}, key_), at(0)).refusal,
+              "the file of -auth-jwt-key-file has no key");
+  }
+}
+
 TEST_F(TokenTest, OnlyEdDsaWithoutCriticalHeadersIsAccepted) {
   EXPECT_EQ(refusal(signed_token(R"({"alg":"EdDSA","kid":"1"})", "{}")), "");
   EXPECT_EQ(refusal(signed_token(R"({"alg":"Ed25519"})", "{}")), "");
