@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "api/auth/bcrypt.h"
@@ -20,6 +21,22 @@ Decision allowed_as(std::shared_ptr<const Identity> identity) {
   return {Decision::Verdict::kAllowed, std::move(identity)};
 }
 
+// For each prefix, the latest tokens_issued_after of all patterns that cover it. The user * covers
+// every name.
+PrefixMap<WallTime> shared_revocations(const std::vector<UserEntry>& entries) {
+  std::set<std::pair<std::string_view, WallTime>> dates;  // a prefix sorts before longer ones
+  for (const UserEntry& entry : entries) {
+    if (!entry.tokens_issued_after || (!entry.is_pattern && entry.user != "*")) continue;
+    dates.emplace(entry.is_pattern ? entry.prefix() : "", *entry.tokens_issued_after);
+  }
+  PrefixMap<WallTime> latest;
+  for (const auto& [prefix, date] : dates) {
+    const WallTime* wider = latest.find(prefix);
+    latest.set(prefix, wider == nullptr ? date : std::max(date, *wider));
+  }
+  return latest;
+}
+
 const KeyedDigest& digest_of_process() {
   static const KeyedDigest* const kDigest = new KeyedDigest();  // threads may outlive statics
   return *kDigest;
@@ -28,7 +45,9 @@ const KeyedDigest& digest_of_process() {
 }  // namespace
 
 Credentials::Credentials(const std::vector<UserEntry>& entries)
-    : digest_(digest_of_process()), nobody_(digest_.of(Login())) {
+    : digest_(digest_of_process()),
+      nobody_(digest_.of(Login())),
+      shared_revocations_(shared_revocations(entries)) {
   for (const UserEntry& entry : entries) {
     if (entry.user == "*") everybody_ = entry;
   }
@@ -85,6 +104,10 @@ Credentials::User Credentials::make_user(const UserEntry& entry) const {
   User user{.permissions = entry.permissions,
             .digests = {nobody_, nobody_},
             .tokens_issued_after = entry.tokens_issued_after};
+  if (const WallTime* shared =
+          shared_revocations_.find(entry.is_pattern ? entry.prefix() : entry.user)) {
+    user.tokens_issued_after = std::max(*shared, entry.tokens_issued_after.value_or(*shared));
+  }
   user.permissions |= everybody_.permissions;
   const bool may_write = Permissions{Permission::kExecute}.without(user.permissions).empty();
   user.unlimited = std::make_shared<const Identity>(Identity{entry.user, {}, may_write});

@@ -28,7 +28,8 @@ namespace rqlite::auth {
 // lacks kQuery or kExecute runs with its own limits, or else with those of the user *, if any.
 //
 // A token whose subject has no entry of its own gets that of the longest matching pattern, and
-// keeps its name. Patterns are never for passwords.
+// keeps its name. Patterns are never for passwords. But a token must be newer than the
+// tokens_issued_after of every entry that matches its subject, including the user *.
 //
 // The file may hold a password as a bcrypt hash, which takes tens of milliseconds to check. So
 // check() answers from what is known, and verify(), which may block, computes the hash. Results are
@@ -105,6 +106,7 @@ class Credentials {
   // Constant after construction.
   const KeyedDigest& digest_;  // the same for all objects, so that their digests are comparable
   const Digest nobody_;        // of a login that no client can send
+  const PrefixMap<WallTime> shared_revocations_;
   std::map<std::string, User, std::less<>> users_;
   PrefixMap<User> patterns_;
   UserEntry everybody_;                  // the user *

@@ -111,6 +111,26 @@ TEST_F(PatternTest, DateRefusesEarlierTokensOfItsEntryOnly) {
   EXPECT_EQ(access("sensor-24", kNoon + 1), "sensor-24 a");
 }
 
+TEST_F(PatternTest, LatestDateOfAllMatchingEntriesHolds) {
+  const auto after = [](const std::string& time) {
+    return R"(, "tokens_issued_after": "2027-01-04T)" + time + "Z\"";
+  };
+  load({R"("usernames": "sensor-1*", )" + inserts_into("a") + after("11:00:00"),
+        R"("usernames": "sensor-2*", )" + inserts_into("a"),
+        R"("username": "sensor-17", )" + inserts_into("a"),
+        R"("username": "sensor-18", )" + inserts_into("a") + after("10:00:00"),
+        R"("username": "sensor-19", )" + inserts_into("a") + after("12:00:01"),
+        R"("username": "other", )" + inserts_into("a"), sensors_ + after("12:00:00")});
+  for (const std::string name : {"sensor-1", "sensor-2", "sensor-3", "sensor-17", "sensor-18"}) {
+    EXPECT_THAT(access(name, kNoon - 1), HasSubstr("tokens_issued_after")) << name;
+    EXPECT_EQ(access(name, kNoon), name + " a");
+  }
+  EXPECT_THAT(access("sensor-19", kNoon), HasSubstr("tokens_issued_after"));
+  EXPECT_EQ(access("other"), "other a");
+  load({sensors_, R"("username": "*", "perms": ["ready"])" + after("12:00:00")});
+  EXPECT_THAT(access("sensor-1", kNoon - 1), HasSubstr("tokens_issued_after"));
+}
+
 TEST_F(PatternTest, ErrorNamesTheEntry) {
   for (const std::string pattern : {"*", "", "sensor-", "*-1", "a*b*", "a**"}) {
     load({sensors_, R"("usernames": ")" + pattern + "\", " + inserts_into("a")});
