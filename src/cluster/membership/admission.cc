@@ -85,6 +85,12 @@ std::optional<Admission::Answer> Admission::decide_new(JoinProbe& probe,
       return refused("node ID " + who.node_id + " or address " + request.raft_address +
                      " is the leader's");
     }
+    // Such a node needs a lesser permission, and the cluster would be left with fewer voters.
+    if (!request.wants_vote && (entry.votes || entry.member.wants_vote)) {
+      return refused("a read-only node cannot replace the voter " + entry.member.node_id + " at " +
+                     entry.member.raft_address +
+                     ": give it another node ID and address, or remove that voter first");
+    }
     if (!same_address) {
       const Result<peer::NodeIdentity>* old = who_was_at(probe, entry.member.raft_address);
       all_known = all_known && old != nullptr;

@@ -202,6 +202,19 @@ TEST_F(MembersServiceTest, NodeCanReplaceTwoMembers) {
   EXPECT_EQ(counters_.removed_before_joins, 2U);
 }
 
+TEST_F(MembersServiceTest, NodeThatOnlyReadsReplacesNoVoter) {
+  const LiveNode node(kNew);
+  peer::JoinRequest wish = request(node.address(), false);
+  wish.identity.node_id = "two";
+  const auto is_refused = StartsWith("refused: a read-only node cannot replace the voter two");
+  EXPECT_THAT(join(wish), is_refused);
+  membership_log_.add(kSecond, "two", node.address());
+  EXPECT_THAT(join(request(node.address(), false)), is_refused);
+  membership_log_.add(kSecond, "two", kNowhere, false);  // it votes once it has caught up
+  EXPECT_THAT(join(wish), is_refused);
+  EXPECT_THAT(told(), IsEmpty());
+}
+
 TEST_F(MembersServiceTest, LeaderCannotBeReplaced) {
   const LiveNode node(kNew);
   peer::JoinRequest wish = request(node.address());
