@@ -74,9 +74,8 @@ class LocalNode {
     bool queues_without_leader = false;      // -write-queue-noleader
     bool captures_changes = false;           // -cdc-config
     std::string copies;                      // -vacuum-into-dir: see refusal()
-    std::string data_directory = {};
-    std::string database = {};           // -database
-    std::string listening_address = {};  // -http-addr
+    std::string database = {};               // -database
+    std::string listening_address = {};      // -http-addr
     // The highest cluster level that this node supports, or -cluster-level-max.
     std::uint32_t level_max = command::kLevelMax;
     RequestMemory::Options memory = {};
@@ -184,7 +183,7 @@ class LocalNode {
 
   // Why the statements must not be written, as text for the client; empty if they may.
   [[nodiscard]] std::string refusal(const requests::Statements& statements) const {
-    return requests::refusal(statements, options_.copies, options_.data_directory);
+    return requests::refusal(statements, options_.copies);
   }
 
   // Receives a body that may be too large for memory. Null: the store is not open.

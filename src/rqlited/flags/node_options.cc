@@ -170,7 +170,6 @@ http::LocalNode::Options api_options(const Options& options, const OpenFiles& sh
   api.captures_changes = !options.cdc_config.empty();
   api.slow_log = slow_log_of(options);
   api.copies = options.vacuum_into_dir;
-  api.data_directory = options.data_directory;
   api.database = options.database;
   api.level_max = options.held(command::kLevelMax);
   // A request that is alone leaves a quarter to caches, stacks and small requests.

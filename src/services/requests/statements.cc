@@ -1,41 +1,15 @@
 #include "services/requests/statements.h"
 
 #include <algorithm>
-#include <array>
-#include <filesystem>
 #include <iterator>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
-#include "common/base/result.h"
 #include "common/sql/outline.h"
 #include "common/sql/shape.h"
-#include "storage/sqlite/files/copy_target.h"
 #include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::requests {
-namespace {
-
-// Whether VACUUM INTO may write `path` without a folder that the operator has named. No program
-// takes a file with such a name for its configuration, its keys or a script.
-Status check_backup_path(const std::string& path, const std::string& data_directory) {
-  static constexpr std::array<std::string_view, 5> kEndings{".db", ".sqlite", ".sqlite3", ".bak",
-                                                            ".backup"};
-  if (path.empty()) return invalid("the path must be plain text, not an expression or a parameter");
-  // SQLite would cut a URI at its `?` or `#`, and decode the rest.
-  if (path.starts_with("file:")) return invalid("the path must not be a URI");
-  if (std::ranges::none_of(kEndings, [&path](auto ending) { return path.ends_with(ending); })) {
-    return invalid("the name must end in .db, .sqlite, .sqlite3, .bak or .backup");
-  }
-  RETURN_IF_ERROR(sqlite::check_copy_target(path, data_directory));
-  // SQLite would fill an empty file. A file with content fails only its statement, when that runs:
-  // this request may be a repetition of the one that wrote it.
-  std::error_code is_missing;
-  return std::filesystem::file_size(path, is_missing) == 0 ? invalid("the file exists") : Status();
-}
-
-}  // namespace
 
 void StatementsWriter::take_session(BytesView text) {
   texts_ = Texts::kToRun;
@@ -83,17 +57,9 @@ bool surely_reads(BytesView request) {
   return true;
 }
 
-std::string refusal(const Statements& statements, const std::string& copies,
-                    const std::string& data_directory) {
+std::string refusal(const Statements& statements, const std::string& copies) {
   if (!statements.forbidden.empty()) return statements.forbidden;
   if (statements.copies.empty()) return "";
-  if (copies.empty() && !data_directory.empty()) {
-    for (const std::string& path : statements.copies) {
-      const Status status = check_backup_path(path, data_directory);
-      if (!status.ok()) return "VACUUM INTO without the flag -vacuum-into-dir: " + status.text();
-    }
-    return "";
-  }
   if (copies.empty()) {
     return "VACUUM INTO needs a folder for its files, which the flag -vacuum-into-dir of the "
            "server names";

@@ -64,9 +64,7 @@ class StatementsWriter {
 bool surely_reads(BytesView request);
 
 // Why the statements must not be written, as text for the client; empty if they may. `copies` is
-// the folder for the files of VACUUM INTO. If it is empty, the statement may create a file with the
-// name of a backup outside `data_directory`; if that is empty too, none at all.
-std::string refusal(const Statements& statements, const std::string& copies,
-                    const std::string& data_directory = {});
+// the folder for the files of VACUUM INTO. If it is empty, no statement may create a file.
+std::string refusal(const Statements& statements, const std::string& copies);
 
 }  // namespace rqlite::requests

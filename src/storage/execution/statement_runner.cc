@@ -450,7 +450,7 @@ Statement::Step StatementRunner::step_vacuum(Statement& statement, sql::Keyword 
   const std::int64_t rowid = connection_.last_insert_rowid();
   if (copies) {
     connection_.ignore_failed_reads(true);
-    const Status may = sqlite::check_copy_here(statement.sql(), connection_.path());
+    const Status may = sqlite::prepare_copy(statement.sql(), connection_.path());
     if (!may.ok()) error = {Fault::kStatement, may.text(), false, sqlite::kGenericError};
   }
   const Statement::Step step = error.ok() ? statement.step(error) : Statement::Step::kError;

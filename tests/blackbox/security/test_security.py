@@ -85,23 +85,26 @@ def test_vacuum_into_writes_only_to_configured_folder(start_node, home, flag):
     assert not (node.data / "raft/peers.json").exists()
     assert ("error" in node.client.execute([f"VACUUM INTO '{copies}/copy'"]).text) != flag
     assert [path.name for path in copies.iterdir()] == ["copy"] * flag
+    assert all(path.stat().st_mode & 0o777 == 0o600 for path in copies.iterdir())
     node.kill()
     node.start()
 
 
 @pytest.mark.quick
-def test_vacuum_into_writes_into_no_members_data(trio):
-    leader = trio.leader()
-    other = next(node for node in trio if node is not leader)
+def test_vacuum_into_writes_into_no_members_data(make_member, home):
+    leader = make_member("-vacuum-into-dir", home / "other" / "data")
+    leader.start()
+    other = make_member(first=leader)
+    other.data = home / "other" / "data"
+    other.start()
     leader.client.execute([f"VACUUM INTO '{other.data}/copy.db'"])
     eventually(lambda: "the file is in the data directory" in other.log())
 
 
-def test_vacuum_into_without_flag_writes_backups_outside_of_the_data(node, home):
-    for number, path in enumerate(["/db/execute", "/db/execute?queue&wait", "/db/request"]):
-        for file, is_allowed in [(home / f"{number}.sqlite", True), (node.data / "copy.db", False)]:
-            reply = node.client.send("POST", path, [f"VACUUM INTO '{file}'"])
-            assert ("error" not in reply.text, file.exists()) == (is_allowed, is_allowed)
+def test_vacuum_into_without_the_flag_writes_no_backup(node, home):
+    for path in "/db/execute", "/db/execute?queue&wait", "/db/request", "/db/transaction":
+        assert "-vacuum-into-dir" in node.client.send("POST", path, [f"VACUUM INTO '{home}/copy.db'"]).text
+    assert not (home / "copy.db").exists()
 
 
 # Whoever has no permission.

@@ -87,13 +87,16 @@ def test_definitions(store, statements, changes, schema_changed):
     assert reply["results"] == store.request(statements).results
 
 
-def test_nothing_escapes(emptied, store, tmp_path):
-    logged = emptied.log().count("changed the schema")
+def test_nothing_escapes(start_node, tmp_path):
+    node = start_node(*SHARED_FLAGS, "-vacuum-into-dir", tmp_path)
+    store = node.client
+    store.must(*STORE)
+    logged = node.log().count("changed the schema")
     statements = [f"VACUUM INTO '{tmp_path}/copy.db'", "INSERT INTO orders(n) VALUES(3)", "DROP TABLE log",
                   "PRAGMA foreign_keys=OFF", "PRAGMA user_version=7"]
     reply = dry_run(store, statements, headers={"Idempotency-Key": "k"})
     assert '"error"' not in reply.text and list(tmp_path.iterdir()) == []
-    assert emptied.log().count("changed the schema") == logged
+    assert node.log().count("changed the schema") == logged
     reply = store.keyed("k", ["INSERT INTO orders(n) VALUES(4)", "INSERT INTO items(o) VALUES(9)"])
     assert reply.results == [{"last_insert_id": 3, "rows_affected": 1},
                              {"error": "FOREIGN KEY constraint failed"}]

@@ -80,7 +80,7 @@ def crowded_node(start_node, home):
     mount_small(disk, 200)
 
     def start(statements, free_mebibytes):
-        node = start_node("-history", "0", directory=disk / "node")
+        node = start_node("-history", "0", "-vacuum-into-dir", home, directory=disk / "node")
         node.client.must(*statements)
         assert node.client.send("POST", "/snapshot").status in (200, 204)
         node.stop()

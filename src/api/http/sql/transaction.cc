@@ -64,7 +64,7 @@ Status read_call(LocalNode& node, net::Request& request, Call& call) {
       {.may_write = false,
        .texts = call.begin.script ? requests::Texts::kAfterSession : requests::Texts::kToRun});
   if (!parsed.ok()) return parsed.error();
-  if (std::string why = requests::refusal(*parsed, node.options().copies); !why.empty()) {
+  if (std::string why = node.refusal(*parsed); !why.empty()) {
     return invalid(std::move(why));
   }
   if (call.begin.script) {

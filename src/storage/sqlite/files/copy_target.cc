@@ -1,10 +1,15 @@
 #include "storage/sqlite/files/copy_target.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <vector>
 
+#include "common/base/file_system.h"
 #include "common/base/result.h"
 #include "storage/sqlite/text/sql_text.h"
 
@@ -30,8 +35,7 @@ std::vector<fs::path> folders_of(const fs::path& directory) {
   return folders;
 }
 
-}  // namespace
-
+// As in SQLite, a relative path begins at the working directory.
 Status check_copy_target(const std::string& path, const std::string& data_directory) {
   std::error_code error;
   const fs::path file = fs::absolute(path, error);
@@ -53,12 +57,24 @@ Status check_copy_target(const std::string& path, const std::string& data_direct
   return invalid("the file is in the data directory");
 }
 
-Status check_copy_here(std::string_view sql, const std::string& database) {
+// Leaves a file that exists as it is. If none can be created, SQLite says why.
+void create_private(const fs::path& path) {
+  const mode_t mode = S_IRUSR | S_IWUSR | (has_group_access(path.parent_path()) ? S_IRGRP : 0);
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+  if (file >= 0) ::close(file);
+}
+
+}  // namespace
+
+Status prepare_copy(std::string_view sql, const std::string& database) {
   for (const std::string& path : check_text(sql).copies) {
     if (path.empty()) continue;  // an expression, in an entry of release 3d5fd2f
     RETURN_IF_ERROR(check_copy_target(path, fs::path(database).parent_path()));
     std::error_code error;
     if (fs::file_size(path, error) > 0 && !error) return invalid("output file already exists");
+    // Only entries of earlier releases have other paths, which SQLite may take for a URI. A
+    // database that is not on this disk belongs to another VFS, which gets the copy, too.
+    if (path.starts_with('/') && fs::exists(database, error)) create_private(path);
   }
   return {};
 }
