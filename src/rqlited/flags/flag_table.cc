@@ -121,7 +121,7 @@ void declare_flags(Flags& flags, Options& options) {
             "Minimum interval between automatic ANALYZE runs; 0 means never");
   flags.add("vacuum-into-dir", &options.vacuum_into_dir,
             "Directory for the output of VACUUM INTO, the same on all nodes. If not set, VACUUM "
-            "INTO creates only files with names like *.db and *.bak");
+            "INTO is refused");
   flags.add("auto-backup", &options.auto_backup,
             "JSON file that configures where and how often the leader stores backups. If not set, "
             "automatic backups are disabled");
