@@ -74,7 +74,7 @@ Status Download::open() {
   RETURN_IF_ERROR(check_not_in_use());
   staged_path_ = fmt::format("{}/.rqlite-partial-{:016x}", parent_directory(resolved_path_),
                              random_from_system());
-  staged_.reset(open_stream(staged_path_, O_RDWR | O_CREAT | O_EXCL, target_ ? 0600 : 0666));
+  staged_.reset(open_stream(staged_path_, O_RDWR | O_CREAT | O_EXCL, 0600));
   if (staged_) return {};
   const bool is_unwritable = errno == EACCES || errno == EPERM || errno == EROFS;
   return target_ && is_unwritable ? Status() : failure("open");

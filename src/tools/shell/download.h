@@ -19,6 +19,7 @@ std::optional<std::string> file_with_changes_of(const std::string& path);
 //
 // The data are staged beside the target, which stays as it is until finish(). Devices, pipes, open
 // descriptors such as /dev/stdout, and files in unwritable directories are written directly.
+// Only its owner can read a new file, and a replaced file keeps its permissions.
 // Refuses a database that is in use, or has changes in a second file.
 class Download {
  public:

@@ -1,5 +1,8 @@
 #include "tools/terminal/history.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -34,14 +37,17 @@ void History::save() const {
     std::filesystem::remove(path_, error);
     return;
   }
-  const bool is_new = !std::filesystem::exists(path_, error);
+  // Statements may have passwords. A file that rqlite's shell has created is readable for all.
+  const int created = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (created >= 0) ::close(created);
   std::ofstream file(path_, std::ios::trunc);
+  if (std::filesystem::is_regular_file(path_, error)) {
+    std::filesystem::permissions(path_, std::filesystem::perms(0600), error);
+  }
   const std::size_t count = std::min(entries_.size(), entries_max_);
   for (std::size_t i = entries_.size() - count; i < entries_.size(); i++) {
     file << entries_[i] << '\n';
   }
-  // As rqlite creates it.
-  if (is_new) std::filesystem::permissions(path_, std::filesystem::perms(0755), error);
 }
 
 void HistorySearch::begin_unless_shown(const std::string& shown) {

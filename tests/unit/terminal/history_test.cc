@@ -24,12 +24,20 @@ class HistoryTest : public ::testing::Test {
   const std::string path_ = ::testing::TempDir() + "rqlite_history_test";
 };
 
+TEST_F(HistoryTest, FileThatOthersCanReadBecomesPrivate) {
+  std::ofstream(path_) << "a\n";
+  std::filesystem::permissions(path_, std::filesystem::perms(0755));
+  History(path_, 2).save();
+  EXPECT_EQ(saved(), "a\n");
+  EXPECT_EQ(std::filesystem::status(path_).permissions(), std::filesystem::perms(0600));
+}
+
 TEST_F(HistoryTest, KeepsTheLastEntriesWithoutRepetitions) {
   History history(path_, 2);
   for (const char* line : {"a", "b", "b", "", "c", "b"}) history.add(line);
   history.save();
   EXPECT_EQ(saved(), "c\nb\n");
-  EXPECT_EQ(std::filesystem::status(path_).permissions(), std::filesystem::perms(0755));
+  EXPECT_EQ(std::filesystem::status(path_).permissions(), std::filesystem::perms(0600));
   EXPECT_THAT(History(path_, 2).entries(), ElementsAre("c", "b"));
 }
 
