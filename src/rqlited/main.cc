@@ -17,6 +17,7 @@
 #include "common/base/file_system.h"
 #include "common/base/fold.h"
 #include "common/base/log.h"
+#include "common/base/secrets.h"
 #include "rqlited/flags/help.h"
 #include "rqlited/flags/options.h"
 #include "rqlited/flags/settings.h"
@@ -132,8 +133,11 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
   log("rqlited", "c++23, target architecture is {}, operating system target is linux",
       architecture());
   log("rqlited", "this is rqlite++ {}", kRelease);
-  log("rqlited", "launch command: {}", fmt::join(arguments, " "));
-  for (const std::string& text : line.settings) log("rqlited", "setting {}", text);
+  log("rqlited", "launch command: {}",
+      without_url_paths(fmt::to_string(fmt::join(arguments, " "))));
+  for (const std::string& text : line.settings) {
+    log("rqlited", "setting {}", without_url_paths(text));
+  }
   for (const std::string& text : line.notices) log("rqlited", "{}", text);
   for (const std::string& name : line.unknown_variables) {
     warn("rqlited", "the environment variable {} is ignored: there is no such flag", name);

@@ -28,6 +28,7 @@
 
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
+#include "common/base/secrets.h"
 #include "common/json/dates.h"
 #include "common/json/json_tree.h"
 #include "rqlited/version.h"
@@ -46,7 +47,9 @@ std::string executable() {
 std::vector<std::string> arguments_of_process() {
   std::ifstream file("/proc/self/cmdline", std::ios::binary);
   std::vector<std::string> arguments;
-  for (std::string each; std::getline(file, each, '\0');) arguments.push_back(each);
+  for (std::string each; std::getline(file, each, '\0');) {
+    arguments.push_back(without_url_paths(each));
+  }
   return arguments;
 }
 

@@ -125,6 +125,23 @@ std::size_t end_of_string(std::string_view text, std::size_t at, std::size_t dep
 
 }  // namespace
 
+std::string without_url_paths(std::string_view text) {
+  std::string shown;
+  for (std::size_t at; (at = text.find("://")) != std::string_view::npos;) {
+    at += 3;
+    const std::size_t end = std::min(text.find_first_of(" \t\r\n\"", at), text.size());
+    // These belong to the sentence around the URL, or in JSON to the quote behind it.
+    const std::size_t url_end = std::max(at, text.find_last_not_of(",\\", end - 1) + 1);
+    const std::size_t host_end = std::min(text.find_first_of("/?#", at), url_end);
+    // In a list of origins, the first slash is that of the next URL.
+    const bool has_path = url_end > host_end + 1 && text.substr(host_end - 1, 3) != "://";
+    shown += text.substr(0, has_path ? host_end : at);
+    if (has_path) shown.append("/").append(kHidden);
+    text.remove_prefix(has_path ? url_end : at);
+  }
+  return shown += text;
+}
+
 std::string without_secrets(std::string_view text) {
   const std::string urls = without_secrets_in_urls(text);
   std::string_view rest = urls;

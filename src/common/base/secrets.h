@@ -11,4 +11,8 @@ namespace rqlite {
 // `password`, `token`, `secret`, `key` and the like. Finds them also in JSON within JSON strings.
 std::string without_secrets(std::string_view text);
 
+// `text` with xxxxx in place of all that follows the host of a URL. For settings, which may name a
+// webhook: its path is often its only secret, and need not look like one.
+std::string without_url_paths(std::string_view text);
+
 }  // namespace rqlite

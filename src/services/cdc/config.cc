@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/duration.h"
+#include "common/base/secrets.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/json/config.h"
@@ -203,11 +204,7 @@ Result<Config> read_config(const std::string& value, FileSystem& files) {
 }
 
 std::string shown_endpoint(const std::string& endpoint) {
-  const Login login = login_in(endpoint);
-  if (login.end == std::string::npos) return endpoint;
-  const std::size_t colon = endpoint.find(':', login.begin);
-  if (colon >= login.end) return endpoint;
-  return endpoint.substr(0, colon + 1) + "xxxxx" + endpoint.substr(login.end);
+  return without_secrets(without_url_paths(endpoint));
 }
 
 std::string redirected_endpoint(const std::string& from, const std::string& to) {

@@ -35,7 +35,7 @@ struct Config {
 // know.
 Result<Config> read_config(const std::string& value, FileSystem& files);
 
-// The endpoint for people: without its password.
+// The endpoint for people: without its password and its path, which may be a secret.
 std::string shown_endpoint(const std::string& endpoint);
 
 // Where a request to the URL `from` goes on after a redirect to `to`. The login goes with it only

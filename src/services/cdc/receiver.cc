@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "common/base/secrets.h"
 #include "common/curl/client.h"
 #include "services/cdc/standard_output.h"
 
@@ -28,7 +29,10 @@ class HttpReceiver final : public Receiver {
                                                             .headers = headers_for(url, config_),
                                                             .body = body,
                                                             .timeout = config_.timeout});
-      if (!response.ok()) return response.error();
+      // The error for an invalid URL quotes it.
+      if (!response.ok()) {
+        return {response.error().code(), without_url_paths(response.error().text())};
+      }
       if (response->status == 200 || response->status == 202) return {};
       // Other redirects ask for a GET, which would carry no changes.
       const bool moves = response->status == 307 || response->status == 308;

@@ -68,7 +68,7 @@ class Service {
   struct Report {
     std::string node_id;
     std::string directory;
-    std::string endpoint;  // without its password
+    std::string endpoint;  // without its secrets
     std::string service_id;
     std::uint64_t delivered = 0;
     std::uint64_t length = 0;  // requests that the waiting changes need

@@ -10,7 +10,7 @@ import pytest
 import sqlite3
 from certificates import Authority
 from guards import ALL, OPEN_PATHS, ROUTES, ask, basic, routes_of_the_program, user
-from node import HOST, Node, eventually
+from node import HOST, Node, eventually, free_ports
 from protocols.raw_http import MEBI, exchange, post, receive, statuses
 from route_table import ROUTES as METHODS
 
@@ -61,10 +61,12 @@ def test_only_the_owner_can_read_the_data_directory(node, home):
 
 
 def test_secrets_in_urls_are_masked_in_all_output(start_node):
-    node = start_node("-http-allow-origin", "https://ops:hidden1@example.com/?token=hidden2&code=hidden3")
-    shown = "https://ops:xxxxx@example.com/?token=xxxxx&code=xxxxx"
-    node.await_log(f"setting http-allow-origin = {shown}, from the command line")
-    node.await_log(f"-http-allow-origin {shown}")
+    address = f"{HOST}:{free_ports(1)[0]}"
+    node = start_node("-cdc-config", f"http://ops:hidden1@{address}/hidden2?token=hidden3")
+    shown = f"http://ops:xxxxx@{address}/xxxxx"
+    node.await_log(f"setting cdc-config = {shown}, from the command line")
+    node.await_log(f"-cdc-config {shown}")
+    assert node.client.status("cdc.sink") == shown
     variables = node.client.send("GET", "/debug/vars")
     assert shown in variables.json["cmdline"]
     for text in (node.log(), variables.text, node.client.send("GET", "/status").text):

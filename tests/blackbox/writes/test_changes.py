@@ -37,7 +37,7 @@ def test_url_alone_configures_change_capture(start_node, receiver):
     assert second["events"] == [{"op": "UPDATE", "table": "t", "new_row_id": 1, "old_row_id": 1,
                                  "before": {"id": 1, "n": 1}, "after": {"id": 1, "n": 3}}]
     assert "secret" not in node.log()
-    shown = receiver.url.replace("//", "//u:xxxxx@")
+    shown = f"http://u:xxxxx@{receiver.address}/xxxxx"
     status = eventually(lambda: (now := node.client.status("cdc"))["fifo"]["length"] == 0 and now)
     assert status == {"node_id": node.raft_address, "dir": f"{node.data}/cdc", "is_leader": True,
                       "highwater_mark": second["index"], "sink": shown,

@@ -41,6 +41,16 @@ TEST(SecretsTest, SecretMembersOfJsonAreHidden) {
   EXPECT_EQ(without_secrets(R"({"password":"cut of)"), R"({"password":"xxxxx)");
 }
 
+TEST(SecretsTest, PathsOfUrlsCanBeHiddenWhateverTheyLookLike) {
+  EXPECT_EQ(without_url_paths("-a https://h:1/hooks/abc, -b=http://h?abc"),
+            "-a https://h:1/xxxxx, -b=http://h/xxxxx");
+  EXPECT_EQ(without_url_paths(R"({\"url\":\"http://h/abc\"})"), R"({\"url\":\"http://h/xxxxx\"})");
+  for (const char* text :
+       {"", "://", "://,", "http://h /a/b", "http://h/", "https://a,https://b"}) {
+    EXPECT_EQ(without_url_paths(text), text);
+  }
+}
+
 TEST(SecretsTest, OtherTextStaysAsItIs) {
   for (const char* text :
        {"", ":", "\"", "\":", "a:\"b\"", "://", "at 10:00:00: key = /x", "x \\"}) {
