@@ -103,12 +103,20 @@ std::optional<auth::Login> login_of(const net::Request& request) {
   return login;
 }
 
+// For a name that a page has pointed here, a browser has no saved login, and the node no
+// certificate.
+OriginPolicy origin_policy(const LocalNode::Options& options, bool asks_for_credentials) {
+  if (asks_for_credentials || options.identity.api_url.starts_with("https:")) {
+    return OriginPolicy(options.allowed_origin);
+  }
+  return OriginPolicy(options.allowed_origin, options.http_address + "," + options.allowed_hosts);
+}
+
 }  // namespace
 
 Api::Api(LocalNode::Options options, std::shared_ptr<const auth::Credentials> credentials,
          const Clock& clock, std::shared_ptr<const auth::TokenVerifier> tokens)
-    : origins_(options.allowed_origin, credentials || tokens ? "" : options.listening_address,
-               options.http_address),
+    : origins_(origin_policy(options, credentials || tokens)),
       gate_(std::move(credentials), std::move(tokens), clock),
       node_(std::move(options), *this, *this, clock) {}
 

@@ -75,7 +75,7 @@ class LocalNode {
     bool captures_changes = false;           // -cdc-config
     std::string copies;                      // -vacuum-into-dir: see refusal()
     std::string database = {};               // -database
-    std::string listening_address = {};      // -http-addr
+    std::string allowed_hosts = {};          // -http-allow-host
     // The highest cluster level that this node supports, or -cluster-level-max.
     std::uint32_t level_max = command::kLevelMax;
     RequestMemory::Options memory = {};

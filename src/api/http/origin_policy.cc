@@ -72,16 +72,27 @@ bool is_localhost(std::string_view host) {
   return host == "localhost" || host.ends_with(".localhost");
 }
 
-// A browser sends no Origin with a GET to the page's own origin, and no Sec-Fetch-Site without TLS.
-// Firefox lets a page set the User-Agent, but always adds the language. So does Node.js, with a
-// field that no page can set.
-bool is_of_browser(const net::Headers& headers) {
-  const auto has = [&headers](std::string_view name) { return !headers.values(name).empty(); };
-  const Values agents = headers.values("User-Agent");
-  return has("Origin") || has("Sec-Fetch-Site") ||
-         (!agents.empty() && agents.front().starts_with("Mozilla/") &&
+// A browser sends Origin with every request, except for a GET to the page's own origin. Firefox
+// lets a page set the User-Agent, but always adds the language. So does Node.js, with a field that
+// no page can set.
+bool is_of_browser(const net::Request& request) {
+  const auto has = [&](std::string_view name) { return !request.headers->values(name).empty(); };
+  if (has("Origin")) return true;
+  if (request.method != "GET" && request.method != "HEAD") return false;
+  const Values agents = request.headers->values("User-Agent");
+  return (!agents.empty() && agents.front().starts_with("Mozilla/") &&
           agents.front().find("PowerShell/") == std::string_view::npos) ||
          (has("Accept-Language") && !has("Sec-Fetch-Mode"));
+}
+
+// Whether DNS rebinding may have brought the request here, and its page would gain by it.
+//
+// A browser sends Sec-Fetch-Site only to localhost, or over HTTPS, where a proxy has shown a
+// certificate for the name. Health checks return no data, and some load balancers look like
+// browsers.
+bool may_be_rebound(const net::Request& request) {
+  return is_of_browser(request) && request.headers->values("Sec-Fetch-Site").empty() &&
+         request.path != "/readyz" && request.path != "/health";
 }
 
 std::string refusal_of_page(const Values& origins, const net::Request& request) {
@@ -115,33 +126,41 @@ Status check_origins(std::string_view allowed) {
       "\" is not an origin such as https://app.example.com, without a path or a wildcard");
 }
 
-OriginPolicy::OriginPolicy(std::string_view allowed, std::string_view unguarded,
-                           std::string_view advertised)
-    : allowed_(origins_in(allowed)) {
-  const auto [host, port] = host_in(unguarded);
-  if (is_localhost(host) || host == "::1" || (is_ip_address(host) && host.starts_with("127."))) {
-    guarded_port_ = port;
+Status check_hosts(std::string_view hosts) {
+  if (hosts.empty()) return {};
+  for (const std::string_view part : split_trimmed(hosts, ',')) {
+    if (!host_in(part).host.empty() && part.find_first_of("/*@ \t") == std::string_view::npos)
+      continue;
+    return invalid("\"" + std::string(part) +
+                   "\" is not a host name such as db.example.com, without a scheme or a wildcard");
   }
-  host_names_.insert(host_in(advertised).host);
+  return {};
+}
+
+OriginPolicy::OriginPolicy(std::string_view allowed, std::optional<std::string_view> hosts)
+    : allowed_(origins_in(allowed)), checks_hosts_(hosts.has_value()) {
+  for (const std::string_view host : split_trimmed(hosts.value_or(""), ',')) {
+    host_names_.insert(host_in(host).host);
+  }
   for (const std::string& origin : allowed_) {
     host_names_.insert(host_in(origin.substr(origin.rfind('/') + 1)).host);
   }
 }
 
 bool OriginPolicy::is_unknown_host(std::string_view host) const {
-  const auto [name, port] = host_in(host);
-  return port == guarded_port_ && !is_ip_address(name) && !is_localhost(name) &&
-         !host_names_.contains(name);
+  const std::string name = host_in(host).host;
+  return name.empty() ||
+         (!is_ip_address(name) && !is_localhost(name) && !host_names_.contains(name));
 }
 
 std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
   if (request.method == "OPTIONS" || allows_all()) return std::nullopt;
-  if (guarded_port_ && is_of_browser(*request.headers)) {
+  if (checks_hosts_ && may_be_rebound(request)) {
     for (const std::string_view host : request.headers->values("Host")) {
       if (!is_unknown_host(host)) continue;
       return "a browser sent this request to " + std::string(host) +
              ", which any web page could pretend to be: use localhost, or name that host in "
-             "-http-adv-addr or -http-allow-origin";
+             "-http-allow-host";
     }
   }
   const Values origins = request.headers->values("Origin");

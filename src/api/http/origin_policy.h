@@ -1,6 +1,5 @@
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,6 +20,8 @@ std::vector<std::string> origins_in(std::string_view allowed);
 // kInvalid if `allowed` is a list with a part that no browser would send as an origin. A single
 // value may be anything, as in rqlite.
 Status check_origins(std::string_view allowed);
+// kInvalid if `hosts`, a value of -http-allow-host, is neither empty nor a list of host names.
+Status check_hosts(std::string_view hosts);
 
 // Decides which web pages may use the API.
 //
@@ -34,11 +35,10 @@ class OriginPolicy {
   // `allowed`: the other origins whose pages may use the API, as origins_in() takes them.
   //
   // Any site can claim the server's own origin by DNS rebinding: it makes its name resolve to the
-  // server's address. So a server that asks for no credentials gives the address at which it
-  // listens as `unguarded`. If that is on loopback, browsers must use a host name that it knows,
-  // such as that of `advertised`. A proxy's host has another port, and is not checked.
-  explicit OriginPolicy(std::string_view allowed, std::string_view unguarded = {},
-                        std::string_view advertised = {});
+  // server's address. So a server with neither credentials nor TLS gives its host names as `hosts`,
+  // separated by commas. Browsers must then use one of them, the host of an allowed origin,
+  // localhost or an IP address.
+  explicit OriginPolicy(std::string_view allowed, std::optional<std::string_view> hosts = {});
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
@@ -51,8 +51,8 @@ class OriginPolicy {
   [[nodiscard]] bool is_unknown_host(std::string_view host) const;
 
   const std::vector<std::string> allowed_;
-  std::optional<std::uint16_t> guarded_port_;  // nullopt: any host name will do
-  std::set<std::string> host_names_;           // in lower case
+  const bool checks_hosts_;
+  std::set<std::string> host_names_;  // in lower case
 };
 
 }  // namespace rqlite::http

@@ -162,7 +162,6 @@ http::LocalNode::Options api_options(const Options& options, const OpenFiles& sh
                                      MemoryBudget& budget) {
   http::LocalNode::Options api;
   api.http_address = options.http_adv_addr;
-  api.listening_address = options.http_addr;
   api.raft_address = options.raft_adv_addr;
   api.allowed_origin = options.http_allow_origin;
   api.queue_requests_are_atomic = options.queue_tx;

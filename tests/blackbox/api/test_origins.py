@@ -63,7 +63,7 @@ def test_write_from_allowed_or_own_origin_succeeds(start_node):
 
 def test_only_node_without_credentials_refuses_a_page_that_rebinds_its_name(node, start_guarded):
     def status(of, name, **more):
-        return of.client.send("GET", "/db/backup", None, {"Host": f"{name}:{of.port}", **more}).status
+        return of.client.send("GET", "/db/backup", None, {"Host": f"{name}:{of.port + 1}", **more}).status
 
     browser = {"User-Agent": "Mozilla/5.0"}
     assert status(node, "pages.example", **browser) == 403

@@ -86,7 +86,7 @@ def test_manual_starts_two_containers_that_share_only_their_volume(entrypoint):
     started = []
     for options, arguments in re.findall(r"^docker run (.*) <image> (.*)", page, re.M):
         lines = entrypoint(*arguments.split(), **dict(re.findall(r"-e (\w+)=(\S+)", options)))[1]
-        assert f"-http-adv-addr=db.test:{re.search(r'-p ([0-9]+)', options)[1]}" in lines
+        assert f"-http-adv-addr=db.test:{re.search(r'-p 127.0.0.1:([0-9]+)', options)[1]}" in lines
         started.append(set(lines))
     assert started[0] & started[1] == {"rqlited", "-node-id=db", "-database"}
 

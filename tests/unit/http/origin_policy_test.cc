@@ -132,36 +132,54 @@ TEST(OriginPolicyTest, AListHasOnlyOrigins) {
   }
 }
 
-TEST(OriginPolicyTest, UnguardedNodeOnLoopbackRefusesBrowsersThatUseUnknownNames) {
-  const auto is_refused = [](const char* address, const char* host, Fields fields) {
-    FakeHeaders headers;
-    headers.fields = std::move(fields);
-    headers.fields.emplace_back("Host", host);
-    net::Request request;
-    request.method = "GET";
-    request.headers = &headers;
-    return OriginPolicy("http://app:3000", address, "DB1:4001").refusal(request).has_value();
-  };
+// At a node that has neither users nor TLS.
+bool is_refused(const char* host, Fields fields, const char* method = "GET",
+                const char* path = "/db/backup") {
+  FakeHeaders headers;
+  headers.fields = std::move(fields);
+  headers.fields.emplace_back("Host", host);
+  net::Request request;
+  request.method = method;
+  request.path = path;
+  request.headers = &headers;
+  return OriginPolicy("http://app:3000", "DB1:4001, proxy.example,").refusal(request).has_value();
+}
+
+TEST(OriginPolicyTest, OpenNodeRefusesBrowsersThatUseUnknownNamesAtAnyPort) {
   const Fields browser{{"User-Agent", "Mozilla/5.0"}};
-  for (const char* address : {"localhost:4001", "127.0.0.2:4001", "[::1]:4001"}) {
-    for (const char* host :
-         {"evil.example:4001", "127.0.0.1.example:4001", "localhost.example:4001"}) {
-      EXPECT_TRUE(is_refused(address, host, browser)) << host;
-    }
-    for (const char* host : {"localhost:4001", "a.localhost:4001", "127.0.0.1:4001", "[::1]:4001",
-                             "db1:4001", "app:4001", "proxy.example", "proxy.example:8080"}) {
-      EXPECT_FALSE(is_refused(address, host, browser)) << host;
-    }
+  for (const char* host : {"evil.example:4001", "evil.example:4003", "evil.example",
+                           "evil_.example:x", "127.0.0.1.example:4001", "localhost.example:4001"}) {
+    EXPECT_TRUE(is_refused(host, browser)) << host;
   }
-  EXPECT_TRUE(is_refused("localhost:80", "evil.example", browser));
-  EXPECT_FALSE(is_refused("localhost:80", "db", {{"User-Agent", "Mozilla/5.0 PowerShell/7.4"}}));
-  for (const char* address : {"", "0.0.0.0:4001", ":4001", "10.0.0.1:4001"}) {
-    EXPECT_FALSE(is_refused(address, "db.example:4001", browser)) << address;
+  for (const char* host : {"localhost:4003", "a.localhost:4001", "10.0.0.1:4001", "[::1]:4001",
+                           "[::1]", "db1:80", "app:4001", "proxy.example", "Proxy.example:8080"}) {
+    EXPECT_FALSE(is_refused(host, browser)) << host;
   }
-  EXPECT_TRUE(is_refused("localhost:4001", "db.example:4001", {{"Accept-Language", "*"}}));
-  EXPECT_FALSE(is_refused("localhost:4001", "db.example:4001", {{"User-Agent", "curl/8"}}));
-  EXPECT_FALSE(is_refused("localhost:4001", "db.example:4001",  // as Node.js sends it
-                          {{"Accept-Language", "*"}, {"Sec-Fetch-Mode", "cors"}}));
+  EXPECT_TRUE(is_refused("db", {{"Accept-Language", "*"}}));
+  EXPECT_TRUE(is_refused("db", {{"Origin", "http://db"}}, "POST"));
+}
+
+TEST(OriginPolicyTest, ProgramsAndHealthChecksMayUseAnyName) {
+  EXPECT_FALSE(is_refused("db", {{"User-Agent", "curl/8"}}));
+  EXPECT_FALSE(is_refused("db", {{"User-Agent", "Mozilla/5.0 PowerShell/7.4"}}));
+  EXPECT_FALSE(
+      is_refused("db", {{"Accept-Language", "*"}, {"Sec-Fetch-Mode", "cors"}}));  // Node.js
+  EXPECT_FALSE(is_refused("db", {{"Accept-Language", "*"}, {"User-Agent", "Mozilla/5.0"}}, "POST"));
+  EXPECT_FALSE(is_refused("db", {{"User-Agent", "Mozilla/5.0"}}, "GET", "/readyz"));
+}
+
+TEST(OriginPolicyTest, BrowserMayUseAnyNameThroughAProxyWithTls) {
+  EXPECT_FALSE(
+      is_refused("db", {{"Origin", "https://db"}, {"Sec-Fetch-Site", "same-origin"}}, "POST"));
+}
+
+TEST(OriginPolicyTest, AListOfHostsHasOnlyNames) {
+  for (const char* value : {"", "db", "db.example.com:8080, other"}) {
+    EXPECT_TRUE(check_hosts(value).ok()) << value;
+  }
+  for (const char* value : {"*", "*.example", "https://db", "db/", "db,,other", "db other"}) {
+    EXPECT_FALSE(check_hosts(value).ok()) << value;
+  }
 }
 
 }  // namespace
