@@ -19,6 +19,9 @@ void declare_flags(Flags& flags, Options& options) {
   flags.add("http-allow-origin", &options.http_allow_origin,
             "Origins whose web pages may use the API (CORS), separated by commas, or * for all. If "
             "not set, none");
+  flags.add("http-allow-host", &options.http_allow_host,
+            "More host names that browsers may use for a node without credentials or TLS, "
+            "separated by commas");
   flags.add(
       "auth", &options.auth,
       "Path of the file with credentials and permissions. If not set, authentication is disabled");

@@ -163,6 +163,7 @@ http::LocalNode::Options api_options(const Options& options, const OpenFiles& sh
   http::LocalNode::Options api;
   api.http_address = options.http_adv_addr;
   api.raft_address = options.raft_adv_addr;
+  api.allowed_hosts = options.http_allow_host;
   api.allowed_origin = options.http_allow_origin;
   api.queue_requests_are_atomic = options.queue_tx;
   api.queues_without_leader = options.queue_noleader;

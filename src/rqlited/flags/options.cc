@@ -294,6 +294,9 @@ std::optional<std::string> validate(const Options& options) {
   if (!is_header_value(options.http_allow_origin)) {
     return "-http-allow-origin must not hold control characters";
   }
+  if (const Status hosts = http::check_hosts(options.http_allow_host); !hosts.ok()) {
+    return "-http-allow-host: " + hosts.text();
+  }
   if (options.queue_capacity < 1) return "-write-queue-capacity must be greater than 0";
   if (options.queue_batch_size < 1) return "-write-queue-batch-size must be greater than 0";
   if (options.queue_bytes_max < 1) return "-write-queue-max-bytes must be greater than 0";

@@ -30,6 +30,7 @@ struct Options {
   std::string http_verify_common_name;  // with http_verify_client
   std::string raft_addr = "localhost:4002";
   std::string raft_adv_addr;      // by default raft_addr
+  std::string http_allow_host;    // as http::check_hosts() takes it
   std::string http_allow_origin;  // as http::origins_in() takes it
   std::string auth;               // path of the credentials file; empty: none
   std::string auth_jwt_key_file;  // empty: no token is accepted

@@ -71,6 +71,15 @@ def test_only_node_without_credentials_refuses_a_page_that_rebinds_its_name(node
     assert status(start_guarded(user("*", "backup")), "pages.example", **browser) == 200
 
 
+def test_operator_lists_more_host_names(start_node, make_node):
+    client = start_node("-http-allow-host", "db.example, db").client
+    for name, status in ("db.example", 200), ("db:8080", 200), ("pages.example", 403):
+        reply = client.send("POST", "/db/query", ["SELECT 1"], {"Host": name, "Origin": f"http://{name}"})
+        assert reply.status == status
+    assert "-http-allow-host" in reply.text
+    assert "is not a host name" in make_node("-http-allow-host", "http://db").fail_to_start()[1]
+
+
 def test_response_names_the_one_of_several_origins_that_asks(start_node):
     other = "http://localhost:3000"
     node = start_node("-http-allow-origin", f"{PAGE}, {other}")

@@ -1,4 +1,4 @@
-"""What clients see through a proxy. The node has its default settings."""
+"""What clients see through a proxy. The node has its default settings, and knows the proxy's name."""
 
 import contextlib
 import http.client
@@ -39,7 +39,7 @@ def large_node():
 
 @pytest.fixture(scope="module")
 def node():
-    with a_node() as node:
+    with a_node("-http-allow-host", NAME) as node:
         node.client.must("CREATE TABLE t(n)")
         yield node
 
