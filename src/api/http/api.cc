@@ -35,15 +35,33 @@ using Body = Traits::Body;
 
 // What a refusal must know of its request.
 struct Api::Caller {
-  Caller(const net::Request& request, const auth::Decision& decision)
+  Caller(const net::Request& request, const auth::Decision& decision, const OriginPolicy& origins)
       : method(request.method),
         is_forwarded(request.is_forwarded),
-        is_console(!decision.is_allowed() && !request.headers->values("X-Rqlite-Console").empty()) {
+        is_console(!decision.is_allowed() && !request.headers->values("X-Rqlite-Console").empty()),
+        is_any_page(!request.is_forwarded && origins.is_of_any_page(request)),
+        has_own_login(is_any_page && has_login_of_page(*request.headers)) {}
+
+  // Whether it is a web page that only `*` admits, and that has proved no user itself. `identity`
+  // may be null.
+  [[nodiscard]] bool is_unknown_page(const auth::Identity* identity) const {
+    const bool is_proved =
+        identity != nullptr && (!identity->name.empty() || !identity->token_fingerprint.empty());
+    return is_any_page && !(has_own_login && is_proved);
+  }
+  // Such a page may only read. libSQL's and MCP's routes decide that for each statement or tool.
+  [[nodiscard]] bool is_barred_from(const Route& route, const auth::Decision& decision) const {
+    using enum auth::Permission;
+    if (!is_unknown_page(decision.identity.get()) || method == "GET" || method == "HEAD")
+      return false;
+    return method != "POST" || !route.needed.permissions.without({kQuery, kHistory}).empty();
   }
 
   std::string method;
   bool is_forwarded;
   bool is_console;  // known only if the request may be refused
+  bool is_any_page;
+  bool has_own_login;  // known only for any page
 };
 
 std::optional<net::Response> Api::find_route(net::Request& request, const Route*& route) const {
@@ -210,6 +228,7 @@ void Api::may_query(const net::Request& request,
 
 void Api::may_write(const net::Request& request, std::function<void(bool)> then) {
   const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (Caller(request, {}, origins_).is_unknown_page(identity)) return then(false);
   if (identity == nullptr) return then(!gate_.asks_for_credentials());
   if (identity->may_write || !identity->name.empty()) return then(identity->may_write);
   // The user * may query, so the password was not checked. The request has no limits, and so a
@@ -223,7 +242,11 @@ void Api::may_write(const net::Request& request, std::function<void(bool)> then)
 void Api::would_allow(net::Request head, std::function<void(auth::Decision)> then) {
   const Route* route = nullptr;
   if (find_route(head, route)) return then({});
-  may(head, route->needed, std::move(then), auth::Gate::Need::kOptional);
+  auto tell = [route, caller = Caller(head, {}, origins_),
+               then = std::move(then)](const auth::Decision& decision) {
+    then(caller.is_barred_from(*route, decision) ? auth::Decision() : decision);
+  };
+  may(head, route->needed, std::move(tell), auth::Gate::Need::kOptional);
 }
 
 namespace {
@@ -276,7 +299,7 @@ void Api::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
 
 void Api::decided(const Route& route, const auth::Decision& decision, net::Request&& request,
                   std::shared_ptr<net::Reply> reply) {
-  if (std::optional<net::Response> answer = judge(route, decision, {request, decision})) {
+  if (std::optional<net::Response> answer = judge(route, decision, {request, decision, origins_})) {
     return reply->send(std::move(*answer));
   }
   if (route.traits.body != Body::kOther && may_have_unread_body(request)) {
@@ -361,8 +384,14 @@ std::optional<net::Response> Api::judge(const Route& route, const auth::Decision
   const bool allowed = decision.is_allowed();
   if (route.counter) node_.counters().add(*route.counter);
   if (!route.needed.empty()) node_.counters().add(allowed ? Counter::kAuthOk : Counter::kAuthFail);
-  if (allowed && route.allows(caller.method)) return std::nullopt;
-  if (allowed) return net::Response::bare(405, route.preset_type);
+  if (allowed && !route.allows(caller.method)) return net::Response::bare(405, route.preset_type);
+  if (allowed && caller.is_barred_from(route, decision)) {
+    return net::Response::text(
+        403,
+        "under -http-allow-origin '*', a web page may only read: name its origin in that flag, or "
+        "let it send a token, or a password with Content-Type: application/json");
+  }
+  if (allowed) return std::nullopt;
   net::Response response = unauthorized(route, decision, caller);
   // A browser answers the server's usual challenge with a dialog, which cannot help here.
   if (response.status == 401 && (decision.has_right_password || !decision.why.empty())) {
@@ -396,9 +425,9 @@ void Api::admit(net::Request head, std::function<void(Admission)> then) {
   const std::optional<auth::Login> login = login_of(head);
   const auth::Decision known = gate_.check(head.client, login, route.needed);
   if (!login || known.verdict != auth::Decision::Verdict::kNeedsHashing) {
-    return then(admission(route, known, {head, known}, too_large));
+    return then(admission(route, known, {head, known, origins_}, too_large));
   }
-  auto tell = [this, &route, caller = Caller(head, known), too_large,
+  auto tell = [this, &route, caller = Caller(head, known, origins_), too_large,
                then](const auth::Decision& decision) {
     then(admission(route, decision, caller, too_large));
   };
@@ -413,8 +442,10 @@ net::Handler::Admission Api::admission(const Route& route, const auth::Decision&
                                        const Caller& caller,
                                        std::optional<net::Response> too_large) {
   // handle() counts admitted requests when they are complete.
-  if (!decision.is_allowed() || !route.allows(caller.method))
+  if (!decision.is_allowed() || !route.allows(caller.method) ||
+      caller.is_barred_from(route, decision)) {
     return {judge(route, decision, caller), nullptr};
+  }
   if (too_large) return {std::move(too_large), nullptr};
   return {std::nullopt, route.traits.body == Body::kFile ? node_.new_upload() : nullptr};
 }

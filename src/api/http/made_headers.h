@@ -21,6 +21,13 @@ class MadeHeaders final : public net::Headers {
   void add(std::string_view name, std::string_view value) {
     if (!value.empty()) fields_.emplace_back(name, value);
   }
+  // Adds the fields of the client's request by which OriginPolicy knows the web page behind it.
+  void add_page_of(const net::Headers& client) {
+    if (client.values("Origin").empty()) return;
+    for (const char* name : {"Origin", "Host", "X-Forwarded-Host", "Sec-Fetch-Site"}) {
+      for (const std::string_view value : client.values(name)) add(name, value);
+    }
+  }
 
   [[nodiscard]] std::vector<std::string_view> values(std::string_view name) const override {
     std::vector<std::string_view> found;

@@ -137,6 +137,14 @@ Status check_hosts(std::string_view hosts) {
   return {};
 }
 
+bool has_login_of_page(const net::Headers& headers) {
+  const auto begins = [&headers](std::string_view name, std::string_view start) {
+    const Values values = headers.values(name);
+    return values.size() == 1 && starts_ignoring_case(values.front(), start);
+  };
+  return begins("Authorization", "bearer ") || begins("Content-Type", "application/json");
+}
+
 OriginPolicy::OriginPolicy(std::string_view allowed, std::optional<std::string_view> hosts)
     : allowed_(origins_in(allowed)), checks_hosts_(hosts.has_value()) {
   for (const std::string_view host : split_trimmed(hosts.value_or(""), ',')) {
@@ -155,6 +163,14 @@ bool OriginPolicy::is_unknown_host(std::string_view host) const {
 
 std::optional<std::string> OriginPolicy::refusal(const net::Request& request) const {
   if (request.method == "OPTIONS" || allows_all()) return std::nullopt;
+  return refusal_without_star(request);
+}
+
+bool OriginPolicy::is_of_any_page(const net::Request& request) const {
+  return allows_all() && refusal_without_star(request).has_value();
+}
+
+std::optional<std::string> OriginPolicy::refusal_without_star(const net::Request& request) const {
   if (checks_hosts_ && may_be_rebound(request)) {
     for (const std::string_view host : request.headers->values("Host")) {
       if (!is_unknown_host(host)) continue;

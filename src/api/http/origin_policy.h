@@ -23,6 +23,10 @@ Status check_origins(std::string_view allowed);
 // kInvalid if `hosts`, a value of -http-allow-host, is neither empty nor a list of host names.
 Status check_hosts(std::string_view hosts);
 
+// Whether a page of any origin must have supplied the login in `headers` itself. A browser adds the
+// password that its user has saved, but under `*` only to requests that need no preflight request.
+bool has_login_of_page(const net::Headers& headers);
+
 // Decides which web pages may use the API.
 //
 // A browser sends requests for any page that its user visits, with the user's saved login and from
@@ -44,8 +48,11 @@ class OriginPolicy {
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
   // Also refuses the server's own origin, under any name.
   [[nodiscard]] std::optional<std::string> refusal_unless_listed(const net::Request& request) const;
+  // Whether the request is allowed only because `*` admits every page.
+  [[nodiscard]] bool is_of_any_page(const net::Request& request) const;
 
  private:
+  [[nodiscard]] std::optional<std::string> refusal_without_star(const net::Request& request) const;
   [[nodiscard]] bool allows_all() const { return allowed_.size() == 1 && allowed_.front() == "*"; }
   [[nodiscard]] bool lists(const std::vector<std::string_view>& origins) const;
   [[nodiscard]] bool is_unknown_host(std::string_view host) const;

@@ -1,11 +1,15 @@
 """Web pages: a browser sends what any page asks for, and says which page it was."""
 
 import http.client
+import json
 
 import pytest
 
-from guards import user
+from guards import basic, user
+from protocols.hrana_socket import HranaSocket
 from protocols.peer_port import ask as ask_peer_port
+from protocols.streams import statement
+from protocols.tokens import bearer
 
 PAGE = "https://app.example"
 BROWSERS = {
@@ -78,6 +82,58 @@ def test_operator_lists_more_host_names(start_node, make_node):
         assert reply.status == status
     assert "-http-allow-host" in reply.text
     assert "is not a host name" in make_node("-http-allow-host", "http://db").fail_to_start()[1]
+
+
+def send_by_each_protocol(node, sql, headers, token=None):
+    """Returns the responses. `token` is for the protocols that take a password as a token."""
+    def post(path, body, more=None):
+        return node.client.send("POST", path, body, headers | (more or {})).text
+
+    login = bearer(token) if token else {}
+    step = {"stmt": statement(sql)}
+    tool = {"name": "write" if sql == INSERT else "query", "arguments": {"sql": sql}}
+    socket = HranaSocket(node, headers=headers).start(token)
+    texts = [str(socket.ask("execute", stream_id=0, **step)),
+             post("/db/execute" if sql == INSERT else "/db/query", [sql]),
+             post("/v2/pipeline", {"requests": [{"type": "execute", **step}]}, login),
+             post("/v3/cursor", {"batch": {"steps": [step]}}, login),
+             post("/mcp", {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool}, login)]
+    socket.disconnect()
+    return texts
+
+
+def test_under_star_a_page_without_credentials_only_reads(make_member):
+    leader = make_member("-http-allow-origin", "*")
+    leader.start()
+    follower = make_member("-http-allow-origin", "*", first=leader)
+    follower.start()
+    leader.client.must("CREATE TABLE t(n)")
+    page = {"Origin": PAGE, "Content-Type": "application/json"} | basic("made", "up")
+    for node in leader, follower:
+        assert all("4711" in text for text in send_by_each_protocol(node, "SELECT 4700 + 11", page))
+        send_by_each_protocol(node, INSERT, page)
+        for path in ("/db/execute?queue&wait", "/db/request", "/db/script", "/db/transaction", "/db/rows/t",
+                     "/db/load", "/snapshot", "/leader"):
+            assert node.client.send("POST", path, [INSERT], page).status == 403, path
+        assert node.client.send("DELETE", "/db/history", None, page).status == 403
+    assert count(leader.client) == 0
+    own = send_by_each_protocol(follower, INSERT, {"Origin": f"http://{follower.address}"})
+    assert count(leader.client) == len(own)
+
+
+def test_under_star_a_page_writes_only_with_credentials_of_its_own(make_node, home):
+    users = home / "users.json"
+    users.write_text(json.dumps([user("app", "query", "execute"), user("*", "ready", "query", "execute")]))
+    node = make_node("-http-allow-origin", "*", "-auth", users)
+    node.start()
+    node.client.must("CREATE TABLE t(n)")
+    as_json = {"Origin": PAGE, "Content-Type": "application/json"}
+    send_by_each_protocol(node, INSERT, as_json | basic("app", "wrong"), "app:wrong")
+    # The browser adds a saved password to this request.
+    send_by_each_protocol(node, INSERT, {"Origin": PAGE, "Content-Type": "text/plain"} | basic("app", "pw"))
+    assert count(node.client) == 0
+    sent = send_by_each_protocol(node, INSERT, as_json | basic("app", "pw"), "app:pw")
+    assert count(node.client) == len(sent)
 
 
 def test_response_names_the_one_of_several_origins_that_asks(start_node):

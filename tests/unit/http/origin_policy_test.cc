@@ -173,6 +173,21 @@ TEST(OriginPolicyTest, BrowserMayUseAnyNameThroughAProxyWithTls) {
       is_refused("db", {{"Origin", "https://db"}, {"Sec-Fetch-Site", "same-origin"}}, "POST"));
 }
 
+TEST(OriginPolicyTest, StarMarksThePagesThatWouldOtherwiseBeRefused) {
+  const auto is_any_page = [](const char* allowed, const char* origin, const char* host) {
+    FakeHeaders headers;
+    headers.fields = {{"Origin", origin}, {"Host", host}};
+    net::Request request;
+    request.method = "POST";
+    request.headers = &headers;
+    return OriginPolicy(allowed, "db").is_of_any_page(request);
+  };
+  EXPECT_TRUE(is_any_page("*", kPage, "db"));
+  EXPECT_TRUE(is_any_page("*", "http://rebound.example", "rebound.example"));
+  EXPECT_FALSE(is_any_page("*", "http://db", "db"));
+  EXPECT_FALSE(is_any_page(kPage, kPage, "db"));
+}
+
 TEST(OriginPolicyTest, AListOfHostsHasOnlyNames) {
   for (const char* value : {"", "db", "db.example.com:8080, other"}) {
     EXPECT_TRUE(check_hosts(value).ok()) << value;

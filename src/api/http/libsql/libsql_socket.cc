@@ -64,13 +64,16 @@ class MessageReply final : public net::Reply {
 class SocketServer final : public hrana::SocketSession::Server,
                            public std::enable_shared_from_this<SocketServer> {
  public:
-  // `head` has the path and the client of the handshake, and `authorization` is its field.
+  // `head` has the path and the client of the handshake, `authorization` is its field, and `page`
+  // has its fields about a web page.
   SocketServer(LocalNode& node, std::shared_ptr<net::WebSocket> socket,
-               std::shared_ptr<net::Reply> handshake, net::Request head, std::string authorization)
+               std::shared_ptr<net::Reply> handshake, net::Request head, std::string authorization,
+               MadeHeaders page)
       : node_(node),
         socket_(std::move(socket)),
         handshake_(std::move(handshake)),
         authorization_(std::move(authorization)),
+        page_(std::move(page)),
         head_(std::move(head)) {
     set_token(std::nullopt);
   }
@@ -103,7 +106,9 @@ class SocketServer final : public hrana::SocketSession::Server,
   }
 
   void set_token(const std::optional<std::string>& token) override {
-    headers_ = std::make_shared<MadeHeaders>(token ? "Bearer " + *token : authorization_);
+    auto headers = std::make_shared<MadeHeaders>(page_);
+    headers->add("Authorization", token ? "Bearer " + *token : authorization_);
+    headers_ = std::move(headers);
     head_.headers = headers_.get();
   }
   void authorize(std::function<void(std::optional<hrana::Client>)> then) override {
@@ -194,6 +199,7 @@ class SocketServer final : public hrana::SocketSession::Server,
   const std::shared_ptr<net::WebSocket> socket_;
   const std::shared_ptr<net::Reply> handshake_;
   const std::string authorization_;
+  const MadeHeaders page_;
   std::stop_source gone_;
   net::Request head_;
   std::shared_ptr<const net::Headers> headers_;  // of `head_`
@@ -216,12 +222,15 @@ void libsql_socket(LocalNode& node, net::Request request, std::shared_ptr<net::R
   head.method = "WebSocket";
   head.path = request.path;
   head.client = request.client;
+  MadeHeaders page("");
+  page.add_page_of(*request.headers);
   node.websockets().accept(
       request, *reply, kHranaSubprotocols,
-      [&node, reply, has_default, head, authorization = std::string(authorization_of(request))](
-          std::shared_ptr<net::WebSocket> socket) {
-        auto server =
-            std::make_shared<SocketServer>(node, std::move(socket), reply, head, authorization);
+      [&node, reply, has_default, head, page,
+       authorization =
+           std::string(authorization_of(request))](std::shared_ptr<net::WebSocket> socket) {
+        auto server = std::make_shared<SocketServer>(node, std::move(socket), reply, head,
+                                                     authorization, page);
         std::make_shared<hrana::SocketSession>(std::move(server),
                                                has_default ? std::nullopt : std::optional(false))
             ->start();

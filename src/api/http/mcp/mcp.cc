@@ -10,6 +10,7 @@
 #include "api/auth/login.h"
 #include "api/http/made_headers.h"
 #include "api/http/mcp/tool_reply.h"
+#include "api/http/origin_policy.h"
 #include "api/http/request_options.h"
 #include "api/http/routing/pending_request.h"
 #include "api/http/sql/changes.h"
@@ -25,6 +26,9 @@ namespace {
 // A request of the same client for the route of a tool.
 Pending tool_request(const Pending& call, const mcp::Tool& tool, mcp::RouteRequest route) {
   MadeHeaders headers(auth::bearer_as_basic(authorization_of(call->request())));
+  headers.add_page_of(*call->request().headers);
+  // A token may have become a password above, which only counts as the page's own with this type.
+  if (has_login_of_page(*call->request().headers)) headers.add("Content-Type", "application/json");
   headers.add(mcp::kToolHeader, tool.name);
   headers.add("Idempotency-Key", route.key);
   net::Request request;

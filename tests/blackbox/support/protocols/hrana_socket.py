@@ -19,11 +19,11 @@ def frame_head(size, kind=TEXT, is_last=True):
 
 
 class HranaSocket:
-    def __init__(self, node, path="/", connection=None):
+    def __init__(self, node, path="/", connection=None, headers=None):
         self.connection = connection or node.connect()
         self.input = self.connection.makefile("rb")
         self._ids = itertools.count()
-        fields = "".join(f"{name}: {value}\r\n" for name, value in HANDSHAKE.items())
+        fields = "".join(f"{name}: {value}\r\n" for name, value in (HANDSHAKE | (headers or {})).items())
         self.connection.sendall(f"GET {path} HTTP/1.1\r\nHost: {node.address}\r\n{fields}\r\n".encode())
         self.head = b"".join(iter(self.input.readline, b"\r\n")).decode()
         assert self.head.startswith("HTTP/1.1 101"), self.head
