@@ -14,6 +14,7 @@
 #include "api/http/routes.h"
 #include "api/http/routing/after_index.h"
 #include "api/http/routing/pending_request.h"
+#include "api/http/routing/read_level.h"
 #include "api/http/sql/watch.h"
 #include "api/mcp/protocol.h"
 #include "cluster/peer/peer_protocol.h"
@@ -203,6 +204,14 @@ std::string Api::describe(const net::Request& request) {
   return text + (request.is_forwarded ? " through the node at " : " at ") + request.client;
 }
 
+bool Api::only_reads(const net::Request& request) {
+  const auth::Identity* identity = CheckedHeaders::identity_of(request);
+  if (Caller(request, {}, origins_).is_unknown_page(identity)) return true;
+  return identity != nullptr &&
+         (!identity->may_write ||
+          (identity->is_limited() && !sqlite::UserLimits(identity->limits).allows_writes()));
+}
+
 Status Api::takes_limits(const auth::Identity* identity) const {
   if (identity == nullptr || !identity->is_limited()) return {};
   if (!node_.is_open()) return {Code::kUnavailable, "store not open"};
@@ -318,6 +327,7 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
   }
   const CheckedHeaders headers(*request.headers, decision.identity);
   if (decision.identity) request.headers = &headers;
+  if (asks_for_strong(request.parameters) && only_reads(request)) ask_for_linearizable(request);
   const std::string user = route.needed.empty() ? "" : name_of(request);
   // Routes that need no permission ignore their bodies, as every GET does. MCP's limit must
   // hold before any work, and its clients do not compress.

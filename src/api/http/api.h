@@ -64,6 +64,7 @@ class Api final : public net::Handler, private LocalNode::Users {
   command::User writer_named(std::string_view name) override;
   command::User sender_of(const net::Request& request) override;
   std::string describe(const net::Request& request) override;
+  bool only_reads(const net::Request& request) override;
   void may_query(const net::Request& request,
                  std::function<void(const Result<net::Request>&)> then) override;
   void may_write(const net::Request& request, std::function<void(bool)> then) override;

@@ -107,6 +107,9 @@ class LocalNode {
     [[nodiscard]] virtual command::User writer_named(std::string_view name) = 0;
     // The authenticated sender of an allowed request, as the subject of a line in the log.
     [[nodiscard]] virtual std::string describe(const net::Request& request) = 0;
+    // Whether the sender of an allowed request can write nothing. It must then add no entry to the
+    // log either.
+    [[nodiscard]] virtual bool only_reads(const net::Request& request) = 0;
 
     // These two call `then` at once, or later on any thread. Limited users pass both.
     //

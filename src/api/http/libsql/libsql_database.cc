@@ -116,10 +116,14 @@ Status check_libsql_headers(const net::Headers& headers) {
 
 hrana::Client libsql_client(LocalNode& node, const net::Request& request,
                             const hrana::Endpoint& endpoint) {
+  execution::Level level = level_named(endpoint.level, node.member());
+  if (level == execution::Level::kStrong && node.users().only_reads(request)) {
+    level = execution::Level::kLinearizable;
+  }
   return {.user = node.users().user_of(request),
           .sender = node.users().sender_of(request),
           .copies = node.options().copies,
-          .level = level_named(endpoint.level, node.member())};
+          .level = level};
 }
 
 }  // namespace rqlite::http

@@ -33,6 +33,17 @@ execution::Level level_named(std::string_view name, replica::ClusterMember& memb
   return execution::Level::kWeak;
 }
 
+bool asks_for_strong(const net::Parameters& parameters) {
+  return equal_ignoring_case(parameters.text("level", ""), "strong");
+}
+
+void ask_for_linearizable(net::Request& request) {
+  for (auto& [name, value] : request.parameters.pairs()) {
+    if (name == "level") value = "linearizable";
+  }
+  request.raw_query = request.parameters.to_query();
+}
+
 Nanos linearizable_timeout_of(const net::Parameters& parameters) {
   const Nanos timeout =
       parameters.duration("linearizable_timeout", execution::Query().linearizable_timeout);

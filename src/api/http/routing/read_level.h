@@ -14,6 +14,11 @@ execution::Level level_of(const net::Parameters& parameters, replica::ClusterMem
 // The same for the value of that parameter.
 execution::Level level_named(std::string_view name, replica::ClusterMember& member);
 
+bool asks_for_strong(const net::Parameters& parameters);
+// Turns a strong read into a linearizable one, which sees the same and needs no entry in the log.
+// Also changes the query, for a leader that gets the request.
+void ask_for_linearizable(net::Request& request);
+
 // How long a linearizable read waits for the leader to be confirmed.
 Nanos linearizable_timeout_of(const net::Parameters& parameters);
 
