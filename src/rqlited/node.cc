@@ -372,17 +372,20 @@ Status Node::open_cluster() {
   cluster.delays_later_release = [this] { return !has_started_; };
   cluster.port.tls = node_tls_.accepting.get();
   cluster.client.tls = node_tls_.dialing.get();
+  cluster.refuses_strangers = options_.http_verify_client && !options_.node_verify_client;
+  cluster.join_addresses = options_.join();
   cluster.may = [this](const net::Request& request, port::Cluster::Permission what,
-                       std::function<void(bool)> then) {
+                       std::function<void(port::Cluster::Login)> then) {
     const auto needed = what == port::Cluster::Permission::kJoin ? auth::Permission::kJoin
                                                                  : auth::Permission::kJoinReadOnly;
     api_->may(request, {needed},
               [wish = describe_join(request, *cluster_->store()),
                then = std::move(then)](const auth::Decision& decision) {
-                if (decision.identity && !decision.identity->name.empty() && !wish.empty()) {
-                  log("cluster", "user \"{}\" {}", decision.identity->name, wish);
-                }
-                then(decision.is_allowed());
+                using enum port::Cluster::Login;
+                if (!decision.is_allowed()) return then(kRefused);
+                if (!decision.identity || decision.identity->name.empty()) return then(kAnonymous);
+                if (!wish.empty()) log("cluster", "user \"{}\" {}", decision.identity->name, wish);
+                then(kOfUser);
               });
   };
   Result<std::unique_ptr<port::Cluster>> listening =

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <utility>
 
 #include "cluster/peer/fetch_all.h"
@@ -99,12 +101,16 @@ Joiner::Result Joiner::ask(const std::string& address) {
   for (int requests = 1; !options_.stop_is_wanted(); requests++) {
     peer::JoinRequest request = make_request_();
     request.asks_again = asks_again;
+    net::HeaderFields headers = options_.login;
+    if (!request.cluster_id.empty()) {
+      std::ranges::move(options_.member_headers(), std::back_inserter(headers));
+    }
     const net::CallResult result =
         std::move(peer::fetch_all(client_,
                                   {{.address = at,
                                     .method = "POST",
                                     .target = std::string(peer::kJoinPath),
-                                    .headers = options_.login,
+                                    .headers = std::move(headers),
                                     .body = encode(request),
                                     .timeout = options_.timeout}},
                                   kJoinAnswerBytesMax, options_.patience, options_.stop_is_wanted)

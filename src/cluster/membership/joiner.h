@@ -37,6 +37,8 @@ class Joiner {
     std::chrono::nanoseconds patience{std::chrono::hours(1)};
     net::HeaderFields login = {};  // credentials; empty: none
     bool is_named = false;         // whether `login` names a user
+    // The headers by which a node that has a cluster proves that it belongs to it.
+    std::function<net::HeaderFields()> member_headers = [] { return net::HeaderFields(); };
     std::function<bool()> stop_is_wanted = [] { return false; };
     // Whether this node already takes part in its cluster, and need not join.
     std::function<bool()> takes_part = [] { return false; };

@@ -53,6 +53,8 @@ class Cluster final : private peer::RaftTransport::Listener,
  public:
   // The permission that a joining node needs if there is a file of permissions.
   enum class Permission { kJoin, kJoinReadOnly };
+  // What a login amounts to. kAnonymous: every client has the permission.
+  enum class Login { kRefused, kAnonymous, kOfUser };
   struct Options {
     raft::RaftId raft_id;
     std::string node_id;
@@ -70,7 +72,11 @@ class Cluster final : private peer::RaftTransport::Listener,
     bool packs_snapshots = false;  // compresses snapshots to and from this node
     // Tells whether the login in the request's headers has the permission. Called on a thread of
     // the port. Null: every node has all permissions.
-    std::function<void(const net::Request&, Permission, std::function<void(bool)>)> may;
+    std::function<void(const net::Request&, Permission, std::function<void(Login)>)> may;
+    // Clients need a certificate, and nodes do not. So what every client may do does not hold for
+    // every node: see join_routes.h.
+    bool refuses_strangers = false;
+    std::vector<std::string> join_addresses;  // that the operator has named
   };
 
   // Binds the port. `forwarded` answers client requests that another node passes on; it and the
@@ -149,6 +155,10 @@ class Cluster final : private peer::RaftTransport::Listener,
 
   // The headers of every request to another member: the cluster and the sender.
   net::HeaderFields headers();
+  // Whether the request has those headers of this cluster.
+  [[nodiscard]] bool is_from_member(const net::Request& request) {
+    return check_cluster(request).ok();
+  }
   // Asks the node at `address` to describe itself.
   using OnMeta = std::function<void(Result<peer::NodeMeta>)>;
   void ask_meta(const std::string& address, std::chrono::nanoseconds timeout, OnMeta then);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -37,6 +38,36 @@ std::optional<net::Response> refuse_other_database(const Cluster& cluster,
                   own.raft_address, own.database)};
 }
 
+// See join_routes.h.
+bool is_known_address(const Cluster& cluster, const std::string& address) {
+  const Cluster::Options& own = cluster.options();
+  if (address == own.raft_address || std::ranges::contains(own.join_addresses, address))
+    return true;
+  const replica::Membership members = cluster.store()->member().membership();
+  return std::ranges::any_of(members.entries(), [&address](const auto& each) {
+    return each.second.member.raft_address == address;
+  });
+}
+
+// Calls `then` with the refusal of a node that lacks `wanted`, or with nullopt.
+void check_login(const Cluster& cluster, const net::Request& request, Cluster::Permission wanted,
+                 bool is_stranger, std::function<void(std::optional<net::Response>)> then) {
+  auto decide = [is_stranger, then = std::move(then)](Cluster::Login login) {
+    if (login == Cluster::Login::kRefused)
+      return then(net::Response{401, net::kTextType, {}, "unauthorized"});
+    if (login == Cluster::Login::kOfUser || !is_stranger) return then(std::nullopt);
+    then(
+        net::Response{403,
+                      net::kTextType,
+                      {},
+                      "clients of this cluster need a certificate, so a new node must prove who it "
+                      "is, too: start all nodes with -node-verify-client, or with -auth and "
+                      "-join-as, or with its Raft address in -join"});
+  };
+  if (!cluster.options().may) return decide(Cluster::Login::kAnonymous);
+  cluster.options().may(request, wanted, std::move(decide));
+}
+
 void identify(Cluster& cluster, const net::Request&, const std::shared_ptr<net::Reply>& reply) {
   reply->send(peer::content(encode(cluster.identity())));
 }
@@ -56,8 +87,8 @@ void join(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> re
   // Its cluster's ID guards a member, so a rolling restart can change the name.
   const auto refusal =
       wish->cluster_id.empty() ? refuse_other_database(cluster, request) : std::nullopt;
-  auto let_in = [&cluster, own, wish = *wish, refusal, reply](bool may) {
-    if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
+  auto let_in = [&cluster, own, wish = *wish, refusal, reply](std::optional<net::Response> denial) {
+    if (denial) return reply->send(*std::move(denial));
     if (refusal) return reply->send(*refusal);
     cluster.members().join(wish, [own, reply](const membership::MembersService::Joined& joined) {
       using Decision = membership::MembersService::Joined::Decision;
@@ -81,8 +112,10 @@ void join(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> re
   };
   const auto wanted =
       wish->wants_vote ? Cluster::Permission::kJoin : Cluster::Permission::kJoinReadOnly;
-  if (!cluster.options().may) return let_in(true);
-  cluster.options().may(request, wanted, std::move(let_in));
+  const bool is_stranger = cluster.options().refuses_strangers &&
+                           !cluster.is_from_member(request) &&
+                           !is_known_address(cluster, wish->raft_address);
+  check_login(cluster, request, wanted, is_stranger, std::move(let_in));
 }
 
 void bootstrap(Cluster& cluster, net::Request request, std::shared_ptr<net::Reply> reply) {
@@ -92,9 +125,16 @@ void bootstrap(Cluster& cluster, net::Request request, std::shared_ptr<net::Repl
   if (cluster.store() == nullptr) {
     return reply->send(net::Response::text(503, "store not open"));
   }
+  // Only the request that binds a node to an attempt names its members.
+  const bool has_stranger =
+      cluster.options().refuses_strangers &&
+      !std::ranges::all_of(wish->attempt.members(), [&cluster](const auto& each) {
+        return is_known_address(cluster, each.second.raft_address);
+      });
   auto let_in = [&cluster, wish = std::move(*wish),
-                 refusal = refuse_other_database(cluster, request), reply](bool may) {
-    if (!may) return reply->send(net::Response{401, net::kTextType, {}, "unauthorized"});
+                 refusal = refuse_other_database(cluster, request),
+                 reply](std::optional<net::Response> denial) {
+    if (denial) return reply->send(*std::move(denial));
     if (refusal) return reply->send(*refusal);
     cluster.founder().answer(wish, [&cluster, reply](Result<Bytes> answer) {
       if (!answer.ok()) return reply->send(peer::failure(answer.error()));
@@ -104,8 +144,7 @@ void bootstrap(Cluster& cluster, net::Request request, std::shared_ptr<net::Repl
       reply->send(std::move(response));
     });
   };
-  if (!cluster.options().may) return let_in(true);
-  cluster.options().may(request, Cluster::Permission::kJoin, std::move(let_in));
+  check_login(cluster, request, Cluster::Permission::kJoin, has_stranger, std::move(let_in));
 }
 
 }  // namespace

@@ -180,6 +180,7 @@ membership::Joiner Clustering::joiner(membership::Joiner::Options joining) {
   joining.interval = options.join_interval;
   joining.login = login_;
   joining.is_named = has_login_;
+  joining.member_headers = [this] { return deps_.cluster.headers(); };
   joining.stop_is_wanted = deps_.stop_is_wanted;
   joining.heard_of = [this](const std::string& id, bool lets_in) {
     deps_.cluster.expect_cluster(id, lets_in);
