@@ -108,8 +108,9 @@ def test_second_cluster_replaces_and_deletes_nothing(weed, start, home):
     for path, key, settings, _ in cases:
         now = weed.backups(path)
         assert good[path].items() <= now.items(), (path, key, settings)
-        # Only a key that cannot see the other backups may store its own beside them.
-        assert now.keys() == good[path].keys() or (settings and key != "admin"), (path, key, settings)
+        # Only a key that cannot see the other backups may store more than a side backup.
+        regular = {name for name in now if "/cluster-" not in name}
+        assert regular == good[path].keys() or (settings and key != "admin"), (path, key, settings)
 
 
 @pytest.mark.parametrize("path", ["own/db", "/own/db"])

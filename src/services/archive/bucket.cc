@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "services/archive/content.h"
 #include "services/backup/object_names.h"
+#include "services/backup/side_backups.h"
 
 namespace rqlite::archive {
 namespace {
@@ -150,7 +151,7 @@ Result<bool> Bucket::is_empty() const {
   const Result<std::vector<std::string>> names = storage_.list();
   if (!names.ok()) return names.error().with_context("cannot list the backups");
   const auto is_backup = [this](const std::string& each) {
-    return each == name_ || backup::stamp_in(each, name_);
+    return each == name_ || backup::stamp_in(each, name_) || backup::is_side_name(each, name_);
   };
   if (std::ranges::any_of(*names, is_backup)) return false;
   const Result<Inventory> found = inventory_of({}, {});

@@ -36,6 +36,7 @@ class BackupService {
     std::function<Owner()> storage_owner;      // as in Uploader
     std::vector<Version> recovered_from = {};  // as in Claim
     std::string name = {};                     // of the database
+    std::string record_path = {};              // as in Uploader
   };
   // Cannot fail: a storage that is out of order must not keep a database from starting.
   BackupService(BackupConfig config, std::unique_ptr<Database> database, const Dependencies& deps);

@@ -17,6 +17,7 @@
 #include "common/json/config.h"
 #include "services/backup/gentle_writer.h"
 #include "services/backup/object_names.h"
+#include "services/backup/side_backups.h"
 
 namespace rqlite::backup {
 namespace {
@@ -148,7 +149,8 @@ Status DirectoryStorage::put(const std::string& name, File& content, const Versi
     return status;
   }
   RETURN_IF_ERROR(deps_.files.sync_directory(config_.dir));
-  if (std::ranges::contains(daily_names(config_.name), name)) return {};
+  if (std::ranges::contains(daily_names(config_.name), name) || is_side_name(name, config_.name))
+    return {};
   return deps_.files.replace_file(path(kDescription), description);
 }
 

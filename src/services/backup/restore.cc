@@ -9,6 +9,7 @@
 #include "common/base/log.h"
 #include "services/backup/object_names.h"
 #include "services/backup/packing.h"
+#include "services/backup/side_backups.h"
 #include "services/backup/succession.h"
 
 namespace rqlite::backup {
@@ -82,14 +83,22 @@ Result<std::optional<Downloaded>> download_once(const RestoreConfig& config, Sto
     const std::uint64_t offset = std::exchange(written, written + piece.size());
     return (*file)->write(offset, piece);
   };
+  const std::string& plain_name = name_of(config.place);
+  // The download reports the errors.
+  const Result<std::optional<Stored>> before =
+      *name == plain_name ? storage.find(*name) : std::optional<Stored>();
   const Result<std::uint64_t> bytes = fetch(storage, *name, identities, write, left);
   if (!bytes.ok()) return bytes.error();
-  const std::string& plain_name = name_of(config.place);
   const Result<std::optional<Stored>> last =
       last_backup(storage, plain_name, stamp_in(*name, plain_name).has_value());
   // A cluster that does not know its origin may never store a backup there.
   if (!last.ok() && is_temporary(last.error())) return last.error();
   if (!last.ok() || !*last) return std::optional(Downloaded{*bytes, std::nullopt});
+  // If its cluster has replaced the backup meanwhile, the download may lack the later writes.
+  const Version first = before.ok() ? before->value_or(Stored()).version : Version();
+  if (!first.cluster.empty() && first.cluster == (*last)->version.cluster) {
+    return std::optional(Downloaded{*bytes, first});
+  }
   const Result<bool> is_usable = is_current(config, storage, *name, **last, choose);
   if (!is_usable.ok()) return is_usable.error();
   return *is_usable ? std::optional(Downloaded{*bytes, origin_of(**last)}) : std::nullopt;
@@ -114,6 +123,7 @@ Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage)
          name);
     return name;
   }
+  RETURN_IF_ERROR(check_side_backups(*found, name));
   const std::optional<std::string> newest =
       newest_until(*found, name, config.time.value_or(WallTime::max()));
   if (config.time && *config.time != WallTime::max()) {

@@ -25,6 +25,7 @@ Result<std::uint64_t> fetch(Storage& storage, const std::string& name,
 
 // The name of the backup that `config` selects. Without a time, that is the newest one, with or
 // without a time stamp: the file of -auto-backup may have changed since `config` was written.
+// kInvalid: see check_side_backups().
 Result<std::string> choose_backup(const RestoreConfig& config, Storage& storage);
 using Choose = std::function<Result<std::string>(const RestoreConfig&, Storage&)>;
 

@@ -19,13 +19,6 @@ Status refuse(std::string why, const std::string& name) {
                   why, name)};
 }
 
-bool is_origin(const Version& last, const Claim& claim) {
-  return std::ranges::any_of(claim.origins, [&](const Version& origin) {
-    const bool is_whole_cluster = origin.index == 0 && !origin.cluster.empty();
-    return origin.cluster == last.cluster && (is_whole_cluster || origin.index == last.index);
-  });
-}
-
 // Each line has an index and a cluster, which may be empty: "42 0b3c...".
 std::vector<Version> parse_versions(BytesView text) {
   std::vector<Version> versions;
@@ -56,6 +49,19 @@ std::optional<Origin> Origin::parse(BytesView text) {
 
 bool is_own(const Version& stored, const Claim& claim) {
   return stored.cluster == claim.cluster && stored.index <= claim.seen && !is_fork(stored, claim);
+}
+
+bool is_origin(const Version& last, const Claim& claim) {
+  return std::ranges::any_of(claim.origins, [&](const Version& origin) {
+    const bool is_whole_cluster = origin.index == 0 && !origin.cluster.empty();
+    return origin.cluster == last.cluster && (is_whole_cluster || origin.index == last.index);
+  });
+}
+
+bool is_late(const Version& last, const Claim& claim) {
+  if (!claim.origin || claim.origin->is_unchanged || last.cluster.empty()) return false;
+  const Version& restored = claim.origin->last_backup;
+  return last.cluster == restored.cluster && last.index > restored.index;
 }
 
 bool has_all(const Version& last, const Claim& claim) {

@@ -46,6 +46,12 @@ struct Claim {
   std::string database = {};
 };
 
+// Whether `last` is one of the claim's origins.
+bool is_origin(const Version& last, const Claim& claim);
+// Whether the cluster from which this one was restored has stored `last` after that restore, as a
+// container does that stops once its successor is ready, and this cluster has a state of its own.
+bool is_late(const Version& last, const Claim& claim);
+
 // Whether `last` has all that the database has.
 bool has_all(const Version& last, const Claim& claim);
 

@@ -1,5 +1,7 @@
 #include "services/backup/uploader.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -37,6 +39,8 @@ Uploader::Uploader(BackupConfig config, Dependencies dependencies)
       place_(text_of(config_.place)),
       recipients_id_(config_.encryption.recipients_id()),
       deps_(std::move(dependencies)),
+      sides_(deps_.storage, name_of(config_.place), place_,
+             {deps_.files, deps_.clock, deps_.sleeper}, deps_.record_path),
       forks_(read_versions(deps_.files, deps_.forks_path)) {
   if (config_.keep.is_set()) {
     retention_.emplace(deps_.storage, name_of(config_.place), config_.keep,
@@ -114,6 +118,11 @@ Result<std::optional<Stored>> Uploader::look(Claim& claim) {
         *last && ((*last)->version.cluster == claim.cluster || has_all((*last)->version, claim));
     newest_ = counts ? *last : std::nullopt;
   }
+  if (last.ok() && *last) {
+    const Version& version = (*last)->version;
+    if (is_own(version, claim)) sides_.note_stored(version);
+    if (is_origin(version, claim)) sides_.note_stored({0, claim.cluster});
+  }
   const WallTime now = deps_.clock.wall_now();
   count([&](UploadReport& report) {
     if (last.ok()) {
@@ -170,7 +179,7 @@ void Uploader::check() {
         last.ok() ? "there is no backup yet" : last.error().text());
     count([](UploadReport& report) { report.unknown_there++; });
   }
-  report_attempt(make_backup(claim, last, false));
+  report_attempt(make_backup(claim, last, Occasion::kInterval));
 }
 
 void Uploader::serve_archive(bool is_urgent) {
@@ -180,7 +189,7 @@ void Uploader::serve_archive(bool is_urgent) {
   if (version.index == 0) return;
   Claim claim = claim_of(version);
   const Result<std::optional<Stored>> last = look(claim);
-  const Status status = make_backup(claim, last, true);
+  const Status status = make_backup(claim, last, Occasion::kArchive);
   report_attempt(status);
   const bool has_helped = status.ok() && !deps_.archive->wants_backup();
   extra_pause_ =
@@ -227,18 +236,89 @@ bool Uploader::has_other_recipients(const Stored& stored) const {
   return has_flag && stored.version.seal.recipients != recipients_id_;
 }
 
-Status Uploader::make_backup(const Claim& claim, const Result<std::optional<Stored>>& last,
-                             bool is_extra) {
+Status Uploader::make_backup(Claim claim, const Result<std::optional<Stored>>& last,
+                             Occasion occasion) {
+  const std::optional<Stored> previous = last.ok() ? *last : std::nullopt;
+  // With an archive, may_store() knows more about the other cluster.
+  const bool follows_late =
+      previous && deps_.archive == nullptr && is_late(previous->version, claim);
+  if (follows_late) claim.origins.push_back(previous->version);
   if (Status allowed = may_store(last, claim); !allowed.ok()) {
+    // The archive asks for its backup too often, and cannot continue from a side backup.
+    if (previous && occasion != Occasion::kArchive) {
+      allowed = store_beside(allowed, previous->version, claim);
+    }
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
   }
+  if (follows_late) RETURN_IF_ERROR(spare(*previous));
   const bool displaces = retention_ || (daily_copies_ && daily_copies_->is_due());
   Result<Copy> made = copy(/*checks=*/displaces);
   if (!made.ok()) return made.error();
-  made->is_extra = is_extra;
+  made->is_extra = occasion == Occasion::kArchive;
   made->displaces = displaces;
-  const Status status = upload(*made, claim, last.ok() ? *last : std::nullopt);
+  const Status status = upload(*made, claim, previous);
+  free_gently(*made->content, deps_.clock, deps_.sleeper);
+  return status;
+}
+
+Status Uploader::spare(const Stored& late) {
+  const std::string& name = name_of(config_.place);
+  if (!config_.timestamp) {
+    RETURN_IF_ERROR(sides_.copy_aside(late, deps_.scratch_path())
+                        .with_context("cannot keep the last backup of the cluster before"));
+  }
+  warn("uploader",
+       "the cluster before has stored a backup since this one was restored. This cluster lacks its "
+       "last writes, which stay in the backup {}",
+       config_.timestamp ? with_stamp(name, late.stamp)
+                         : side_name(name, Side::kSuperseded, late.version.cluster));
+  return {};
+}
+
+std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) {
+  // A copy of this cluster would use the same name, and another database has no business there.
+  if (last.cluster == claim.cluster || !check_name(last, claim).ok() ||
+      !config_.encryption.may_follow(last.seal.recipients).ok()) {
+    return std::nullopt;
+  }
+  const std::optional<std::uint64_t> stored = sides_.stored_index(claim.cluster);
+  if (stored && (*stored >= claim.changed || deps_.database.has_nothing_new())) return std::nullopt;
+  if (deps_.archive == nullptr) return Side::kUndecided;
+  // Restores have rules for the clusters that the archive connects.
+  if (stored) return std::nullopt;
+  Result<bool> is_related = deps_.archive->is_related(deps_.storage, last.cluster);
+  if (is_related.ok() && !*is_related && claim.origin) {
+    is_related =
+        deps_.archive->may_fork(deps_.storage, claim.origin->last_backup.cluster, last.cluster);
+  }
+  return is_related.ok() && !*is_related ? std::optional(Side::kUndecided) : std::nullopt;
+}
+
+Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim) {
+  const std::optional<Side> side = side_for(last, claim);
+  if (!side) return refusal;
+  const std::string name = side_name(name_of(config_.place), *side, claim.cluster);
+  if (const Status stored = store_side_backup(name, claim); !stored.ok()) {
+    return {stored.code(), fmt::format("{}. The side backup {} has failed, too: {}", refusal.text(),
+                                       name, stored.text())};
+  }
+  return {refusal.code(),
+          fmt::format("{}. This cluster's data is in the side backup {}", refusal.text(), name)};
+}
+
+Status Uploader::store_side_backup(const std::string& name, const Claim& claim) {
+  const Result<std::optional<Stored>> found = deps_.storage.find(name);
+  if (!found.ok()) return found.error();
+  if (const std::optional<Stored>& there = *found) {
+    if (has_all(there->version, claim) && !has_other_recipients(*there)) return {};
+    RETURN_IF_ERROR(config_.encryption.may_follow(there->version.seal.recipients));
+    RETURN_IF_ERROR(may_follow(there->version, claim));
+  }
+  const Result<Copy> made = copy(/*checks=*/false);
+  if (!made.ok()) return made.error();
+  Status status = deps_.storage.put(
+      name, *made->content, {claim.changed, claim.cluster, made->seal, claim.database}, *found);
   free_gently(*made->content, deps_.clock, deps_.sleeper);
   return status;
 }
@@ -323,6 +403,9 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
   newest_ = Stored{.version = {claim.changed, claim.cluster, made.seal},
                    .mark = "",
                    .at = deps_.clock.wall_now()};
+  sides_.note_stored(newest_->version);
+  // Before the report, for which a stop waits.
+  sides_.remove_undecided(claim.cluster);
   count([&](UploadReport& report) {
     report.has_looked = true;
     report.newest_at = report.complete_at = newest_->at;

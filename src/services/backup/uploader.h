@@ -17,6 +17,7 @@
 #include "services/backup/config.h"
 #include "services/backup/daily_copies.h"
 #include "services/backup/retention.h"
+#include "services/backup/side_backups.h"
 #include "services/backup/storage.h"
 #include "services/backup/succession.h"
 
@@ -113,6 +114,8 @@ class Uploader {
     std::string name = {};                     // of the database
     // Whether the last verification has found that a backup cannot be restored.
     std::function<bool()> has_failed_verification = [] { return false; };
+    // The file of SideBackups.
+    std::string record_path = {};
   };
   Uploader(BackupConfig config, Dependencies dependencies);
 
@@ -130,6 +133,9 @@ class Uploader {
   [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
 
  private:
+  // Why a backup is made.
+  enum class Occasion : std::uint8_t { kInterval, kArchive };
+
   void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
   void report_attempt(const Status& status) EXCLUDES(mutex_);
   // Counts a check that has found nothing to do.
@@ -168,8 +174,16 @@ class Uploader {
   // Returns a Copy without `content`.
   Result<Copy> write_copy(File& to, const std::string& folder, bool checks);
   // `claim` is from before the copy: what the database sees later is not in the backup.
-  Status make_backup(const Claim& claim, const Result<std::optional<Stored>>& last, bool is_extra)
+  Status make_backup(Claim claim, const Result<std::optional<Stored>>& last, Occasion occasion)
       EXCLUDES(mutex_);
+  // Makes sure that `late`, for which is_late() holds, outlasts the next backup.
+  Status spare(const Stored& late);
+  // The kind of side backup for data that may not follow `last`; nullopt: it gets none.
+  std::optional<Side> side_for(const Version& last, const Claim& claim);
+  // Stores that side backup, unless the storage has it. Returns `refusal` with the outcome.
+  Status store_beside(const Status& refusal, const Version& last, const Claim& claim)
+      EXCLUDES(mutex_);
+  Status store_side_backup(const std::string& name, const Claim& claim) EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
       EXCLUDES(mutex_);
   // Whether the backup `name`, with this outcome of its check, may take the place of older ones.
@@ -188,6 +202,7 @@ class Uploader {
   const Dependencies deps_;
   std::optional<Retention> retention_;  // nullopt: all backups stay
   std::optional<DailyCopies> daily_copies_;
+  SideBackups sides_;
 
   bool leads_ = false;
   bool is_scheduled_ = false;     // this leader has learnt when its first backup is due

@@ -85,7 +85,8 @@ void AutomaticBackups::start(const OpenNode& node, std::function<backup::Owner()
       archive_.get(),
       std::move(owner),
       backup::read_versions(context_.files, store.paths().recovered_from()),
-      context_.database};
+      context_.database,
+      store.paths().raft() + "/backup-stored"};
   StoreCopy::OnCopy on_copy;
   if (archive_) {
     on_copy = [this](const snapshot::SnapshotRecord& record, Bytes keys) {

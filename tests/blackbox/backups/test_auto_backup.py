@@ -154,6 +154,37 @@ def test_restart_finds_stored_backup_and_other_cluster_does_not_replace_it(start
     assert names_in((home / "place/db.sqlite").read_bytes()) == ["third"]
 
 
+@pytest.mark.parametrize("settings", [{}, {"timestamp": True}, {"timestamp": True, "history": "1s"}], ids=str)
+@pytest.mark.parametrize("kind", ["directory", "s3"])
+def test_cluster_that_loaded_a_backup_stores_beside_it(start, make_node, backups, home, request, kind,
+                                                       settings):
+    def named(name):
+        return directory(home / "place", name) if kind == "directory" else request.getfixturevalue(kind).place(name)
+
+    old = start(*backups.backup(named("db"), **settings))
+    old.client.must(TABLE, "INSERT INTO foo(name) VALUES('old')")
+    wait_until_stored(old)
+    content = old.client.send("GET", "/db/backup").body
+    assert old.stop() == 0
+    new = start(*backups.backup(named("db"), **settings))
+    assert new.client.send("POST", "/db/load", content).status == 200
+    new.client.must("INSERT INTO foo(name) VALUES('new')")
+    wait_for(new, "num_uploads_fail", count=counts(new)["num_uploads_fail"] + 4)
+    cluster, side = eventually(lambda: re.search(r'"replaces": "(\S+)".* side backup (\S+)$', new.log(), re.M)).groups()
+    assert "rqlite_backup_failing 1\n" in new.client.send("GET", "/metrics").text
+    new.kill()
+
+    careless = backups.restore(named("db"), continue_on_failure=True, continue_if_missing=True)
+    code, log = in_environment(make_node(*careless)).fail_to_start()
+    assert code == 1 and f"move or delete {side}" in log
+    assert start(*backups.restore(named(side))).client.column("SELECT name FROM foo") == ["old", "new"]
+
+    new.flags = backups.backup(named("db"), replaces=cluster, **settings)
+    new.start()
+    wait_until_stored(new)
+    assert start(*careless).client.column("SELECT name FROM foo") == ["old", "new"]
+
+
 @pytest.mark.parametrize("kind", ["directory", "s3", "gcs"])
 def test_restarts_do_not_postpone_a_backup(start, backups, home, request, kind):
     def newest():

@@ -187,6 +187,26 @@ TEST_F(RestoreTest, TimeSelectsADailyCopyAndTheClusterContinuesTheBackup) {
   EXPECT_EQ(fetch(), "third");
 }
 
+TEST_F(RestoreTest, DoesNotChooseBetweenABackupAndAnUndecidedSideBackup) {
+  const std::string id = "0b3c5d7e-1111-4222-8333-444455556666";
+  storage_.objects = {{"db", "first"},
+                      {"superseded-" + id + "_db", "replaced"},
+                      {"cluster-2_db", "of another database"},
+                      {"cluster-" + id + "_other_db", "likewise"}};
+  EXPECT_EQ(fetch(), "first");
+  storage_.objects["cluster-" + id + "_db"] = "second";
+  for (const std::optional<WallTime> time : {{}, parse_time("2026-01-01T12:00:00Z")}) {
+    EXPECT_THAT(fetch(time), ::testing::HasSubstr("move or delete cluster-" + id + "_db"));
+  }
+}
+
+TEST_F(RestoreTest, DoesNotClaimABackupThatReplacedItsOwnDuringTheDownload) {
+  storage_.objects = {{"db", "first"}};
+  storage_.on_get = [this] { storage_.descriptions["db"].version = {9, "c"}; };
+  EXPECT_EQ(fetch(), "first");
+  EXPECT_EQ(last_, (Version{5, "c"}));
+}
+
 TEST_F(RestoreTest, ReadsItsConfiguration) {
   const Environment environment = [](const std::string& name) {
     return name.starts_with("AWS_") ? std::nullopt : std::optional(name + "!");

@@ -51,7 +51,8 @@ class UploaderTest : public ::testing::Test {
             [this] { return is_superseded_ ? Owner::kAnother : Owner::kUnknown; },
             {},
             {},
-            [this] { return has_failed_verification_; }});
+            [this] { return has_failed_verification_; },
+            "/record"});
   }
   // Changes the data, and checks a minute later.
   void next() {
@@ -174,6 +175,53 @@ TEST_F(UploaderTest, NeverReplacesTheBackupOfAnotherCluster) {
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .replaces = "another"});
   uploader_->check();
   EXPECT_EQ(uploader_->report().uploads, 1u);
+}
+
+TEST_F(UploaderTest, StoresBesideTheBackupOfRqliteUntilItMayReplaceIt) {
+  storage_.add("db", {900, ""});
+  next();
+  next();
+  uploader_->check();
+  EXPECT_EQ(storage_.objects["db"], "earlier");
+  EXPECT_EQ(storage_.versions["cluster-c_db"], database_.now);
+  EXPECT_EQ(uploader_->report().copies, 2u) << "one for each change";
+  EXPECT_TRUE(uploader_->report().is_failing);
+  EXPECT_THAT(log_.lines().back(), HasSubstr("is in the side backup cluster-c_db"));
+
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .replaces = "900"});
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("db"));
+}
+
+TEST_F(UploaderTest, NoSideBackupOfAnotherDatabaseOfOldDataOrInPlainText) {
+  for (const Version& last : {Version{3, "another", {}, "shop"}, Version{900, "c"},
+                              Version{3, "another", {"recipients", "sum"}}}) {
+    storage_.add("db", last);
+    next();
+    EXPECT_THAT(storage_.names(), ElementsAre("db"));
+  }
+}
+
+TEST_F(UploaderTest, ReplacedClusterStoresASideBackupOnlyOfNewWrites) {
+  uploader_->check();
+  storage_.add("db", {3, "successor"});
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
+  uploader_->check();
+  EXPECT_THAT(storage_.names(), ElementsAre("db"));
+  next();
+  EXPECT_THAT(storage_.names(), ElementsAre("cluster-c_db", "db"));
+}
+
+TEST_F(UploaderTest, LateBackupOfTheOriginIsCopiedAsideBeforeItIsReplaced) {
+  database_.restored = Origin{{4, "before"}};
+  storage_.add("db", {9, "before"}, "late");
+  storage_.failure = {Code::kUnavailable, "down"};
+  next();
+  EXPECT_EQ(storage_.objects["db"], "late");
+  storage_.failure = {};
+  next();
+  EXPECT_EQ(storage_.objects["superseded-before_db"], "late");
+  EXPECT_EQ(storage_.objects["db"], "content");
 }
 
 TEST_F(UploaderTest, ReplacesTheBackupFromWhichItsClusterWasRestored) {
@@ -430,7 +478,7 @@ TEST_F(UploaderTest, OnlyASoundBackupThatWasStoredBecomesADailyCopy) {
   use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min, .has_daily_copies = true});
   storage_.add("db", {3, "another"});
   next();
-  EXPECT_THAT(storage_.names(), ElementsAre("db"));
+  EXPECT_THAT(storage_.names(), ElementsAre("cluster-c_db", "db"));
   storage_.objects.clear();
   database_.of_check = invalid("page 9");
   next();
