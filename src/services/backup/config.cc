@@ -274,7 +274,7 @@ Result<RestoreConfig> parse_restore(BytesView json, bool is_offline) {
   config.place = std::move(*place);
   // The file may serve -auto-backup, too.
   envelope->object.allow({"interval", "no_compress", "vacuum", "keep", "prune_predecessors",
-                          "replaces", "verify", "stop_timeout", "handover"});
+                          "replaces", "verify", "stop_timeout", "backup_at_stop", "handover"});
   envelope->object.warn_of_unknown_keys(is_offline ? "-auto-backup" : "-auto-restore");
   return config;
 }
@@ -341,6 +341,7 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   RETURN_IF_ERROR(object.read("vacuum", config.vacuum));
   RETURN_IF_ERROR(object.read("prune_predecessors", config.prune_predecessors));
   RETURN_IF_ERROR(read_duration(object, "stop_timeout", config.stop_timeout));
+  RETURN_IF_ERROR(object.read("backup_at_stop", config.backup_at_stop));
   RETURN_IF_ERROR(object.read("handover", config.handover));
   RETURN_IF_ERROR(object.read("replaces", config.replaces));
   RETURN_IF_ERROR(object.read("verify", verify));
@@ -364,8 +365,7 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   if (config.history > Nanos::zero()) {
     if (!config.timestamp) return invalid("history requires timestamp");
     if (config.vacuum) return invalid("history cannot be combined with vacuum");
-  } else if (object.has("stop_timeout")) {
-    return invalid("stop_timeout requires history");
+    if (!config.backup_at_stop) return invalid("history requires backup_at_stop");
   } else if (config.handover) {
     return invalid("handover requires history");
   }

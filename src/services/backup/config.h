@@ -71,7 +71,9 @@ struct BackupConfig {
   std::string replaces = {};        // as in Claim
   bool verify = false;              // regularly restore the last backup, to see whether that works
   std::chrono::nanoseconds history{0};  // between two uploads of new writes; 0: there are none
-  // For completing the archive at a stop. Kubernetes kills a process after 30 s by default.
+  // Whether a cluster that stops stores its last writes.
+  bool backup_at_stop = true;
+  // For storing them. Kubernetes kills a process after 30 s by default.
   std::chrono::nanoseconds stop_timeout = std::chrono::seconds(20);
   bool handover = false;          // see archive::Handover
   bool has_daily_copies = false;  // see DailyCopies

@@ -195,7 +195,8 @@ TEST(BackupConfigTest, RefusesKeysThatWouldHaveNoEffect) {
   const std::string rest = std::string(R"("interval":"1m",)") + kFile;
   EXPECT_EQ(error_of_backup(R"("prune_predecessors":true,)" + rest),
             "prune_predecessors requires keep");
-  EXPECT_EQ(error_of_backup(R"("stop_timeout":"1m",)" + rest), "stop_timeout requires history");
+  EXPECT_EQ(error_of_backup(R"("timestamp":true,"history":"1s","backup_at_stop":false,)" + rest),
+            "history requires backup_at_stop");
 }
 
 TEST(BackupConfigTest, IgnoresInvalidKeysForEncryption) {
