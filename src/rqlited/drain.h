@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 
 #include "common/base/clock.h"
@@ -11,7 +12,11 @@
 namespace rqlite::rqlited {
 
 // The first half of a stop, while all parts of the node still run: finishes the accepted work, in
-// the order queue, clients, membership, leadership, archive.
+// the order queue, clients, membership, leadership, archive or last backup.
+//
+// Without an archive, a voter ends its stop in one of three ways: the cluster goes on without it,
+// the storage has all writes that it knows of, or the stop fails. The voter that has led last takes
+// the backup, and the others wait for it.
 //
 // Has no thread, and blocks. Each wait has a timeout.
 class Drain {
@@ -22,6 +27,27 @@ class Drain {
     kAtRisk,   // some may be lost
   };
 
+  // What the other voters say about themselves.
+  struct OtherVoters {
+    std::size_t count = 0;
+    std::size_t responding = 0;
+    // Those that have not begun to stop.
+    std::size_t serving = 0;
+    // Those that stop, and may still deliver writes.
+    std::size_t draining = 0;
+    // Whether the last leader that this node has known is among those that respond.
+    bool last_leader_responds = false;
+    // Whether that leader serves, and has committed all that this node has applied.
+    bool last_leader_serves = false;
+
+    // Whether one of them will still be there to store the last backup.
+    [[nodiscard]] bool go_on() const { return 2 * serving > count + 1 || last_leader_serves; }
+    // Whether there is a node that may store it now, or this node can help to elect one.
+    [[nodiscard]] bool can_back_up() const {
+      return last_leader_responds || 2 * (responding + 1) > count + 1;
+    }
+  };
+
   class Node {
    public:
     virtual ~Node() = default;
@@ -29,6 +55,8 @@ class Drain {
     [[nodiscard]] virtual bool has_leader() = 0;
     [[nodiscard]] virtual bool is_member() = 0;
     [[nodiscard]] virtual bool has_other_voters() = 0;
+    [[nodiscard]] virtual bool votes() = 0;
+    [[nodiscard]] virtual OtherVoters ask_other_voters() = 0;
     // Refuses new queued requests, and waits for the accepted ones. Clients still get responses.
     virtual Queued drain_queue(Nanos timeout) = 0;
     // Refuses all new requests, and waits for the responses to the others.
@@ -57,15 +85,17 @@ class Drain {
   Drain(Node& node, Archive* archive, const Clock& clock, Sleeper& sleeper, const Options& options)
       : node_(node), archive_(archive), clock_(clock), sleeper_(sleeper), options_(options) {}
 
-  // Returns false, and logs why, if a queued request may be lost, the archive may lack writes, or
+  // Returns false, and logs why, if a queued request may be lost, the storage may lack writes, or
   // the node had to leave and could not.
   [[nodiscard]] bool run();
 
  private:
   [[nodiscard]] bool can_transfer() { return node_.leads() && node_.has_other_voters(); }
   void back_up_while_leading();
+  bool finish_backup(Queued queued);
   bool finish_archive(Queued queued);
   Status try_archive(TimePoint deadline);
+  Status try_upload(TimePoint deadline);
   [[nodiscard]] bool is_worth_retrying(const Status& failure);
   // Whether no other leader will complete the archive.
   [[nodiscard]] bool is_responsible();

@@ -478,6 +478,7 @@ Status Node::open_store() {
   store->transport = &cluster_->transport();
   store->on_status = [this, led = false](const raft::Core::Status& status) mutable {
     cluster_->on_status();
+    voter_poll_.note_leader(status.leader);
     const bool leads = status.role == raft::Role::kLeader;
     changes_.set_leads(leads);
     if (std::exchange(led, leads) != leads && discovery_) discovery_->on_leadership_change();
@@ -542,6 +543,7 @@ Status Node::open_to_all() {
   peer::Routes routes = services_->routes();
   changes_.start(*store_, *cluster_, routes);
   teardown_.add(Phase::kServices, [this] { changes_.stop(); });
+  voter_poll_.add_route(routes, *store_);
   cluster_->serve(std::move(routes));
   open_queue(std::move(*numbers), std::move(*spooler));
   history::Service& history = history_.start(
@@ -562,7 +564,8 @@ Status Node::open_to_all() {
   restore_.open({*store_, history_.recorder(), [this](bool has) { cluster_->set_has_backup(has); },
                  [this](const std::string& why) { cluster_->hold_back_writes(why); }, refuse_writes,
                  has_queued_writes, [this] { return queue_->report().dead_letters; },
-                 has_scrub_found_damage});
+                 has_scrub_found_damage,
+                 [this] { return voter_poll_.last_leader() == store_->member().raft_id(); }});
   api_->node().open({*store_, *queue_, *cluster_, services_->requests, services_->transactions,
                      services_->scrubber, history, services_->live_queries});
   return {};

@@ -38,6 +38,7 @@
 #include "rqlited/start/second_cluster.h"
 #include "rqlited/teardown.h"
 #include "rqlited/users_file.h"
+#include "rqlited/voter_poll.h"
 #include "services/queue/write_queue.h"
 #include "services/restore/service.h"
 #include "storage/replica/members/identity.h"
@@ -94,7 +95,7 @@ class Node final : private Drain::Node {
 
   // Finishes the accepted work (drain.h), and ends all threads (teardown.h). `leaves`: first
   // removes this node from its cluster, if the options say so. Returns false if a queued request
-  // may be lost, the archive lacks writes, or the node could not leave. A second call does nothing.
+  // may be lost, the storage lacks writes, or the node could not leave. A second call does nothing.
   bool stop(bool leaves);
   [[nodiscard]] bool has_failed_to_leave() const { return has_failed_to_leave_; }
   // Waits for nothing, because the store applies no more entries. Queued requests go to the spool.
@@ -153,6 +154,8 @@ class Node final : private Drain::Node {
   bool has_leader() override;
   bool is_member() override;
   bool has_other_voters() override;
+  bool votes() override;
+  Drain::OtherVoters ask_other_voters() override;
   Drain::Queued drain_queue(Nanos timeout) override;
   void drain_clients(Nanos timeout) override;
   bool leave() override;
@@ -165,6 +168,7 @@ class Node final : private Drain::Node {
   MemoryBudget budget_{request_bytes_max(options_)};
 
   Teardown teardown_;
+  VoterPoll voter_poll_;
   OpenFiles shares_;
   Profiles profiles_{clock_};
   ReloadStates reload_states_;

@@ -22,9 +22,9 @@ constexpr auto kLastResponseTimeout = 500ms;
 
 // systemd kills a service 90 s into its stop, whatever the operator has allowed the node. So the
 // node asks for those 90 s on top of the two waits that the operator can set.
-void ask_for_stop_time(Nanos for_queue, Nanos for_archive) {
+void ask_for_stop_time(Nanos for_queue, Nanos for_storage) {
   const auto micros = [](Nanos time) { return std::chrono::ceil<std::chrono::microseconds>(time); };
-  const std::chrono::microseconds total = micros(for_queue) + micros(for_archive) + 90s;
+  const std::chrono::microseconds total = micros(for_queue) + micros(for_storage) + 90s;
   notify_service_manager("EXTEND_TIMEOUT_USEC=" + std::to_string(total.count()));
 }
 
@@ -33,8 +33,9 @@ void ask_for_stop_time(Nanos for_queue, Nanos for_archive) {
 bool Node::stop(bool leaves) {
   if (leaves) {
     const auto backups = restore_.backup_report();
-    ask_for_stop_time(options_.queue_drain_timeout,
-                      backups && backups->archive ? backups->config.stop_timeout : 0s);
+    ask_for_stop_time(options_.queue_drain_timeout, backups && backups->config.backup_at_stop
+                                                        ? backups->config.stop_timeout
+                                                        : 0s);
   }
   return stop({.queue_timeout = options_.queue_drain_timeout,
                .leaves = leaves && options_.raft_cluster_remove_shutdown,
@@ -68,6 +69,7 @@ bool Node::resumes_after_handover() {
 
 bool Node::stop(const Drain::Options& options, bool completes_archive) {
   if (std::exchange(has_stopped_, true)) return true;
+  voter_poll_.enter(VoterPoll::Phase::kDrains);
   Drain::Archive* const archive = completes_archive ? restore_.begin_stop() : nullptr;
   Pause sleeper(clock_);
   // Without a queue, the node has accepted no request.
@@ -89,6 +91,14 @@ bool Node::is_member() {
 
 bool Node::has_other_voters() { return store_->member().membership().voters() > 1; }
 
+bool Node::votes() {
+  const replica::Membership membership = store_->member().membership();
+  const replica::Membership::Entry* const self = membership.find(store_->member().raft_id());
+  return self != nullptr && self->votes;
+}
+
+Drain::OtherVoters Node::ask_other_voters() { return voter_poll_.ask(*cluster_, *store_); }
+
 Drain::Queued Node::drain_queue(Nanos timeout) {
   jobs_.stop();
   history_.cancel_jobs();
@@ -108,6 +118,7 @@ void Node::drain_clients(Nanos timeout) {
   server_->stop(timeout + kLastResponseTimeout);
   api_->node().websockets().await_closed(deadline - clock_.now());
   api_->node().finish_disk_work();  // it refers to the server
+  voter_poll_.enter(VoterPoll::Phase::kDrained);
   profiles_.write([this] { return http::metrics_text(api_->node()); });
 }
 

@@ -17,6 +17,8 @@ namespace {
 constexpr Nanos kWatchEvery = std::chrono::seconds(1);
 // How soon it notices that the archive needs a backup, without which a crash loses writes.
 constexpr Nanos kWatchArchiveEvery = std::chrono::milliseconds(200);
+// How soon back_up_last() notices that the backup is stored.
+constexpr Nanos kWatchLastBackupEvery = std::chrono::milliseconds(20);
 
 }  // namespace
 
@@ -69,7 +71,11 @@ void BackupService::run() {
     if (pause_.is_stopped()) break;
     if (is_urgent) {
       uploader_.serve_archive(/*is_urgent=*/true);
-      pause_.change([this] { is_awaited_ = false; });
+      const Status outcome = config_.history > Nanos::zero() ? Status() : uploader_.back_up_last();
+      pause_.change([&] {
+        last_outcome_ = outcome;
+        is_awaited_ = false;
+      });
       continue;
     }
     if (clock_.now() >= next) {
@@ -87,6 +93,23 @@ void BackupService::run() {
 void BackupService::serve_archive() {
   // Not wake(), which could shorten the uploader's wait for a new time stamp.
   pause_.change([this] { is_awaited_ = true; });
+}
+
+Status BackupService::back_up_last(std::uint64_t index, TimePoint deadline) {
+  const auto is_stored = [&] { return report().stored_index >= index; };
+  if (is_stored()) return {};
+  pause_.change([this] { is_awaited_ = true; });
+  while (!await_served(std::min(deadline, later(clock_.now(), kWatchLastBackupEvery)))) {
+    if (is_stored()) return {};
+    if (clock_.now() >= deadline) {
+      return {Code::kDeadline, "the backup takes longer than stop_timeout"};
+    }
+  }
+  if (is_stored()) return {};
+  Status outcome;
+  pause_.change([&] { outcome = last_outcome_; });
+  // The attempt that has ended may be that of an earlier call.
+  return outcome.ok() ? Status(Code::kUnavailable, "the database has changed meanwhile") : outcome;
 }
 
 bool BackupService::await_served(TimePoint deadline) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -46,7 +47,11 @@ class BackupService {
 
   // Has the backup made now that the archive wants.
   void serve_archive();
-  // Waits until that attempt has ended, with its pruning. Returns false at `deadline`.
+  // Without an archive: has Uploader::back_up_last() called now. Returns ok as soon as the storage
+  // has the changes up to `index`, which may be before the pruning.
+  Status back_up_last(std::uint64_t index, TimePoint deadline);
+  // Waits until the attempt of either call has ended, with its pruning. Returns false at
+  // `deadline`.
   bool await_served(TimePoint deadline);
   // Does not wait for the thread, which may be in a call of the archive.
   void interrupt() { storage_.cancel(); }
@@ -67,7 +72,9 @@ class BackupService {
   const std::unique_ptr<Database> database_;
   StoragePool storage_;
   Pause& pause_;                         // that of `storage_`
-  std::atomic<bool> is_awaited_{false};  // by serve_archive()
+  std::atomic<bool> is_awaited_{false};  // by serve_archive() or back_up_last()
+  // Of the last Uploader::back_up_last(). Guarded by the lock of `pause_`.
+  Status last_outcome_;
   Uploader uploader_;
   Verifier verifier_;
   Thread thread_;

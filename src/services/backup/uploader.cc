@@ -197,6 +197,39 @@ void Uploader::serve_archive(bool is_urgent) {
   next_extra_ = later(deps_.clock.now(), extra_pause_);
 }
 
+Status Uploader::back_up_last() {
+  const Version version = deps_.database.version();
+  const bool is_stored =
+      deps_.database.has_nothing_new() || sides_.stored_index(version.cluster) >= version.index;
+  if (!is_stored) RETURN_IF_ERROR(store_last(version));
+  count([&](UploadReport& report) { report.stored_index = version.index; });
+  return {};
+}
+
+Status Uploader::store_last(const Version& version) {
+  // A leader would take a follower's backup for a fork (is_of_copy()). It is asked after `version`
+  // was read, so that `version` has no entry of a later leader's term.
+  const bool may_back_up = deps_.database.led_last();
+  const bool is_leader = leads();
+  Claim claim = claim_of(version);
+  const Result<std::optional<Stored>> last = look(claim);
+  if (last.ok() && *last) {
+    Claim of_cluster = claim;
+    // The leader may be ahead of this node.
+    if (!is_leader) of_cluster.seen = UINT64_MAX;
+    if (has_all((*last)->version, of_cluster)) return {};
+  }
+  if (!may_back_up) {
+    return {Code::kNoLeader, "only the node that has led last can store the last backup"};
+  }
+  Status status = make_backup(claim, last, Occasion::kStop);
+  report_attempt(status);
+  if (status.code() != Code::kFailed || !last.ok()) return status;
+  // The next attempt decides anew if another node has stored a backup meanwhile.
+  const Result<std::optional<Stored>> now = last_backup();
+  return now.ok() && *now == *last ? status : Status(Code::kUnavailable, status.text());
+}
+
 void Uploader::report_attempt(const Status& status) {
   if (!status.ok()) log("uploader", "failed to upload to {}: {}", place_, status.text());
   count([&](UploadReport& report) { report.is_failing = !status.ok(); });
@@ -246,7 +279,7 @@ Status Uploader::make_backup(Claim claim, const Result<std::optional<Stored>>& l
   if (Status allowed = may_store(last, claim); !allowed.ok()) {
     // The archive asks for its backup too often, and cannot continue from a side backup.
     if (previous && occasion != Occasion::kArchive) {
-      allowed = store_beside(allowed, previous->version, claim);
+      allowed = store_beside(allowed, previous->version, claim, occasion);
     }
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
@@ -276,7 +309,7 @@ Status Uploader::spare(const Stored& late) {
   return {};
 }
 
-std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) {
+std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim, Occasion occasion) {
   // A copy of this cluster would use the same name, and another database has no business there.
   if (last.cluster == claim.cluster || !check_name(last, claim).ok() ||
       !config_.encryption.may_follow(last.seal.recipients).ok()) {
@@ -284,7 +317,11 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) 
   }
   const std::optional<std::uint64_t> stored = sides_.stored_index(claim.cluster);
   if (stored && (*stored >= claim.changed || deps_.database.has_nothing_new())) return std::nullopt;
-  if (deps_.archive == nullptr) return Side::kUndecided;
+  if (deps_.archive == nullptr) {
+    // Only a successor may follow this cluster's backups. If this cluster goes on nevertheless, the
+    // successor may be a copy that nobody wants.
+    return stored && occasion == Occasion::kStop ? Side::kSuperseded : Side::kUndecided;
+  }
   // Restores have rules for the clusters that the archive connects.
   if (stored) return std::nullopt;
   Result<bool> is_related = deps_.archive->is_related(deps_.storage, last.cluster);
@@ -295,14 +332,16 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) 
   return is_related.ok() && !*is_related ? std::optional(Side::kUndecided) : std::nullopt;
 }
 
-Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim) {
-  const std::optional<Side> side = side_for(last, claim);
+Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim,
+                              Occasion occasion) {
+  const std::optional<Side> side = side_for(last, claim, occasion);
   if (!side) return refusal;
   const std::string name = side_name(name_of(config_.place), *side, claim.cluster);
   if (const Status stored = store_side_backup(name, claim); !stored.ok()) {
     return {stored.code(), fmt::format("{}. The side backup {} has failed, too: {}", refusal.text(),
                                        name, stored.text())};
   }
+  if (side == Side::kSuperseded) sides_.remove_undecided(claim.cluster);
   return {refusal.code(),
           fmt::format("{}. This cluster's data is in the side backup {}", refusal.text(), name)};
 }
@@ -412,7 +451,7 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
     report.uploads++;
     report.bytes += *size;
     report.last_bytes = *size;
-    report.last_index = claim.changed;
+    report.last_index = report.stored_index = claim.changed;
     report.last_at = newest_->at;
     report.last_took = took;
   });

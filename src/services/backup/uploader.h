@@ -33,6 +33,8 @@ class Database {
 
   // Whether this node leads its cluster: only the leader makes backups.
   virtual bool leads() = 0;
+  // Whether it leads, or has known no other leader since it led.
+  virtual bool led_last() { return leads(); }
   // As of the last entry that may have changed the data; index 0 if there has been none.
   virtual Version version() = 0;
   // Nullopt: the cluster was not restored, or does not know from where.
@@ -77,6 +79,8 @@ struct UploadReport {
   std::uint64_t bytes = 0;
   std::uint64_t last_bytes = 0;
   std::uint64_t last_index = 0;  // 0: none since the start
+  // The storage is known to have had all changes up to this entry, from any node.
+  std::uint64_t stored_index = 0;
   WallTime last_at;
   std::chrono::nanoseconds last_took{0};
   bool is_failing = false;  // the last attempt failed
@@ -130,11 +134,14 @@ class Uploader {
   // Makes a backup if the archive wants one. Pauses longer each time that this does not satisfy it,
   // unless `is_urgent`.
   void serve_archive(bool is_urgent = false) EXCLUDES(mutex_);
+  // For a node that stops, and has no archive: makes a backup unless the storage has all changes.
+  // kNoLeader: only another node may make it. A temporary error: try again.
+  Status back_up_last() EXCLUDES(mutex_);
   [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
 
  private:
   // Why a backup is made.
-  enum class Occasion : std::uint8_t { kInterval, kArchive };
+  enum class Occasion : std::uint8_t { kInterval, kArchive, kStop };
 
   void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
   void report_attempt(const Status& status) EXCLUDES(mutex_);
@@ -143,6 +150,7 @@ class Uploader {
   // Whether this node leads. Forgets what it knew as the leader if it does not.
   bool leads() EXCLUDES(mutex_);
   Claim claim_of(const Version& version);
+  Status store_last(const Version& version) EXCLUDES(mutex_);
   Result<std::optional<Stored>> last_backup();
   // Returns last_backup(), and notes it for the report, and in `claim` if it is a fork.
   Result<std::optional<Stored>> look(Claim& claim) EXCLUDES(mutex_);
@@ -179,10 +187,10 @@ class Uploader {
   // Makes sure that `late`, for which is_late() holds, outlasts the next backup.
   Status spare(const Stored& late);
   // The kind of side backup for data that may not follow `last`; nullopt: it gets none.
-  std::optional<Side> side_for(const Version& last, const Claim& claim);
+  std::optional<Side> side_for(const Version& last, const Claim& claim, Occasion occasion);
   // Stores that side backup, unless the storage has it. Returns `refusal` with the outcome.
-  Status store_beside(const Status& refusal, const Version& last, const Claim& claim)
-      EXCLUDES(mutex_);
+  Status store_beside(const Status& refusal, const Version& last, const Claim& claim,
+                      Occasion occasion) EXCLUDES(mutex_);
   Status store_side_backup(const std::string& name, const Claim& claim) EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
       EXCLUDES(mutex_);

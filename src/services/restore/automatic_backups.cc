@@ -76,6 +76,9 @@ std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId me
 void AutomaticBackups::start(const OpenNode& node, std::function<backup::Owner()> owner) {
   if (!config_) return;
   replica::Store& store = node.store;
+  store_ = &store;
+  archive_pause_ = std::make_shared<Pause>(clock_);
+  database_ = std::make_unique<StoreCopy>(node, clock_, archive_pause_);
   if (config_->history > Nanos::zero()) start_archive(node);
   const backup::BackupService::Dependencies dependencies{
       context_.storage(peer::to_text(store.member().raft_id())),
@@ -103,12 +106,9 @@ void AutomaticBackups::start(const OpenNode& node, std::function<backup::Owner()
 void AutomaticBackups::start_archive(const OpenNode& node) {
   replica::Store& store = node.store;
   history::Recorder& recorder = node.recorder;
-  store_ = &store;
-  archive_pause_ = std::make_shared<Pause>(clock_);
-  archived_ = std::make_unique<StoreCopy>(node, clock_, archive_pause_);
   archive_ = std::make_unique<archive::ArchiveService>(
       *config_, archive::ArchiveService::Dependencies{
-                    *archived_,
+                    *database_,
                     recorder,
                     [&recorder] { return recorder.report().apply_time; },
                     {store.database().connection_settings(), recorder.engine()},
@@ -116,7 +116,7 @@ void AutomaticBackups::start_archive(const OpenNode& node) {
 }
 
 FinalUpload* AutomaticBackups::begin_stop() {
-  if (!archive_) {
+  if (!service() || !config_->backup_at_stop) {
     interrupt_backups();
     return nullptr;
   }
@@ -129,6 +129,11 @@ bool AutomaticBackups::has_acknowledged_writes() {
          std::min(last_acknowledged_, store_->consensus().last_command());
 }
 
+Status AutomaticBackups::complete(TimePoint deadline) {
+  if (archive_) return archive_writes(deadline);
+  return service()->back_up_last(database_->version().index, deadline);
+}
+
 Status AutomaticBackups::archive_writes(TimePoint deadline) {
   if (!config_ || config_->history == Nanos::zero()) return {};
   // A load may itself be what ends the start.
@@ -137,13 +142,13 @@ Status AutomaticBackups::archive_writes(TimePoint deadline) {
   while (!service() && clock_.now() < started_by) (void)pause.sleep(std::chrono::milliseconds(20));
   const auto running = service();
   if (!running) return {Code::kUnavailable, "the node is still starting"};
-  if (archived_->has_nothing_new() || running->report().last_index >= archived_->version().index) {
+  if (database_->has_nothing_new() || running->report().last_index >= database_->version().index) {
     return {};
   }
   Status status = archive_->flush(deadline);
   // Twice, because the first wait may end with a backup that another caller has asked for earlier.
   for (int attempt = 0; attempt < 2; attempt++) {
-    if (status.ok() || !archive_->wants_backup() || !archived_->leads() || clock_.now() >= deadline)
+    if (status.ok() || !archive_->wants_backup() || !database_->leads() || clock_.now() >= deadline)
       break;
     running->serve_archive();
     // The writes need not wait for the pruning that follows the backup.

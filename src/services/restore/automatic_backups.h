@@ -38,7 +38,7 @@ class AutomaticBackups final : private FinalUpload {
   // attempt fails. Ok at once without the key "history".
   Status archive_writes(TimePoint deadline);
 
-  // Call this when a stop begins. Returns the archive that the stop must complete. Without one, it
+  // Call this when a stop begins. Returns what the stop must upload. If that is nothing, it
   // returns null and interrupts the backups.
   FinalUpload* begin_stop();
   // Waits briefly for the pruning after a backup of the stop. Containers that live only for a
@@ -59,21 +59,24 @@ class AutomaticBackups final : private FinalUpload {
   // Null: there are no backups.
   [[nodiscard]] std::shared_ptr<backup::BackupService> service() const EXCLUDES(mutex_);
   void start_archive(const OpenNode& node);
+  bool has_archive() override { return archive_ != nullptr; }
   Nanos stop_timeout() override { return config_->stop_timeout; }
   bool has_backup() override { return archive_->report().last_index != 0; }
   bool has_acknowledged_writes() override;
-  Status complete(TimePoint deadline) override { return archive_writes(deadline); }
+  Status complete(TimePoint deadline) override;
   void interrupt_backups();
 
   const Context& context_;
   const Clock& clock_;
-  replica::Store* store_ = nullptr;  // set with the archive
+  replica::Store* store_ = nullptr;  // set by start()
   raft::Index last_acknowledged_;    // at most, when the stop began
   std::optional<backup::BackupConfig> config_;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
-  // Null without the key "history". Set before `service_`, which makes them visible to report().
+  // These three are set before `service_`, which makes them visible to report(). The archive and a
+  // stop ask `database_`, whose waits `archive_pause_` ends.
   std::shared_ptr<Pause> archive_pause_;
-  std::unique_ptr<backup::Database> archived_;
+  std::unique_ptr<backup::Database> database_;
+  // Null without the key "history".
   std::unique_ptr<archive::ArchiveService> archive_;
 
   mutable Mutex mutex_;

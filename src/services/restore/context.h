@@ -64,6 +64,8 @@ struct OpenNode {
   std::function<std::uint64_t()> dead_letters = [] { return 0; };
   // Whether the scrub that this node runs, or has run last, has found damage or a difference.
   std::function<bool()> has_scrub_found_damage = [] { return false; };
+  // Whether this node is the last leader that it has known.
+  std::function<bool()> led_last = [] { return false; };
 };
 
 }  // namespace rqlite::restore

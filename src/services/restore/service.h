@@ -48,7 +48,7 @@ class Service {
   // Call this often. The error is fatal.
   Result<bool> resumes();
 
-  // Returns the archive that the stop must complete, or null if there is none.
+  // Returns what the stop must upload, or null if that is nothing.
   FinalUpload* begin_stop() { return final_upload_ = backups_.begin_stop(); }
   // Lets the next cluster go ahead at once if this node leaves no write behind. `is_drained`: the
   // stop has finished its work. `had_cluster`: the data directory had one at the start. Returns

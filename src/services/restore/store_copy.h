@@ -31,6 +31,7 @@ class StoreCopy final : public backup::Database {
         on_copy_(std::move(on_copy)) {}
 
   bool leads() override;
+  bool led_last() override { return leads() || node_.led_last(); }
   backup::Version version() override;
   std::optional<backup::Origin> origin() override;
   std::uint64_t seen() override;

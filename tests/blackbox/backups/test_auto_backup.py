@@ -191,7 +191,7 @@ def test_restarts_do_not_postpone_a_backup(start, backups, home, request, kind):
         return node.client.status("auto_backups.newest_backup_time")
 
     place = directory(home / "place") if kind == "directory" else request.getfixturevalue(kind).place()
-    node = start(*backups.backup(place, interval="24h"))
+    node = start(*backups.backup(place, interval="24h", backup_at_stop=False))
     node.client.must(TABLE)
     wait_until_stored(node)
     stored = datetime.fromisoformat(newest())
@@ -208,7 +208,7 @@ def test_overdue_backup_is_reported_and_starts_at_once(start, backups, home):
         found = re.search(r"^rqlite_backup_overdue_seconds (\S+)", metrics, re.M)
         return float(found[1]) if found else 0
 
-    node = start(*backups.backup(directory(home / "place"), interval="24h"))
+    node = start(*backups.backup(directory(home / "place"), interval="24h", backup_at_stop=False))
     node.client.must(TABLE)
     wait_until_stored(node)
     node.client.must("INSERT INTO foo(name) VALUES('fiona')")
@@ -247,7 +247,7 @@ def test_old_data_directory_never_replaces_the_backup(start, backups, home):
         node.start()
         insert(30)
         wait_for(node, "num_uploads_fail", count=counts(node)["num_uploads_fail"] + 2)
-        assert node.stop() == 0
+        assert node.stop() == 1
     assert (home / "place/db.sqlite").read_bytes() == good
 
 
@@ -472,11 +472,12 @@ def test_backup_and_restore_retry_when_storage_is_busy(start, s3, backups):
 
 
 @pytest.mark.quick
-def test_stop_does_not_wait_for_stalled_upload(start, s3, backups):
-    node = start(*backups.backup(s3.place("stalled/db")))
+@pytest.mark.parametrize("settings, status", [({"backup_at_stop": False}, 0), ({"stop_timeout": "200ms"}, 1)])
+def test_stop_does_not_wait_for_stalled_upload(start, s3, backups, settings, status):
+    node = start(*backups.backup(s3.place("stalled/db"), **settings))
     node.client.must(TABLE)
     eventually(lambda: "stalled" in s3.log())
-    assert node.stop() == 0  # the upload would wait for two minutes
+    assert node.stop() == status  # the upload would wait for two minutes
     node.await_log("upload service shutting down")
 
 

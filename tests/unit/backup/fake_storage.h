@@ -17,6 +17,7 @@ namespace rqlite::backup {
 class FakeDatabase final : public Database {
  public:
   bool leads() override { return is_leader; }
+  bool led_last() override { return is_leader || was_last_leader; }
   Version version() override { return now; }
   std::optional<Origin> origin() override { return restored; }
   std::uint64_t seen() override { return now.index + 2; }  // two entries that change nothing
@@ -39,6 +40,7 @@ class FakeDatabase final : public Database {
 
   const Clock* clock = nullptr;  // dates the copies
   bool is_leader = true;
+  bool was_last_leader = false;
   Version now{5, "c"};
   std::optional<Origin> restored;
   std::uint64_t term_began = UINT64_MAX;

@@ -506,6 +506,48 @@ TEST_F(UploaderTest, RestoredClusterStoresNothingUntilItsFirstChange) {
   EXPECT_EQ(uploader_->report().uploads, 1u);
 }
 
+TEST_F(UploaderTest, LastBackupIsMadeOnlyOfChangesAndNeedsNoStorageOtherwise) {
+  EXPECT_TRUE(uploader_->back_up_last().ok());
+  EXPECT_EQ(storage_.versions["db"], database_.now);
+  use({.place = DirectoryConfig{"/srv", "db"}, .interval = 1min});
+  storage_.find_failure = {Code::kUnavailable, "no route"};
+  EXPECT_TRUE(uploader_->back_up_last().ok());
+  database_.now.index++;
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kUnavailable);
+}
+
+TEST_F(UploaderTest, OnlyTheNodeThatLedLastMakesTheLastBackup) {
+  database_.is_leader = false;
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kNoLeader);
+  EXPECT_THAT(storage_.objects, IsEmpty());
+  database_.was_last_leader = true;
+  EXPECT_TRUE(uploader_->back_up_last().ok());
+  EXPECT_EQ(storage_.versions["db"], database_.now);
+}
+
+TEST_F(UploaderTest, NewerLastBackupSatisfiesAFollowerButNotALeaderWithOldData) {
+  storage_.add("db", {900, "c"});
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kFailed);
+  database_.is_leader = false;
+  EXPECT_TRUE(uploader_->back_up_last().ok());
+}
+
+TEST_F(UploaderTest, LastBackupThatASuccessorOvertakesIsStoredBesideItAndBlocksNoRestore) {
+  uploader_->check();
+  database_.now.index++;
+  database_.on_copy = [this] { storage_.add("db", {3, "successor"}); };
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kUnavailable);
+  uploader_->check();
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kFailed);
+  EXPECT_THAT(storage_.names(), ElementsAre("db", "superseded-c_db"));
+}
+
+TEST_F(UploaderTest, LastBackupBesideAStrangersStaysUndecided) {
+  storage_.add("db", {3, "another"});
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kFailed);
+  EXPECT_THAT(storage_.names(), ElementsAre("cluster-c_db", "db"));
+}
+
 TEST_F(UploaderTest, StoresNothingAfterAHandover) {
   is_superseded_ = true;
   next();

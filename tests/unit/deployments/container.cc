@@ -211,6 +211,8 @@ class Container::Node final : private rqlited::Drain::Node {
     return store_->member().membership().contains(store_->member().raft_id());
   }
   bool has_other_voters() override { return false; }
+  bool votes() override { return is_member(); }
+  rqlited::Drain::OtherVoters ask_other_voters() override { return {}; }
   rqlited::Drain::Queued drain_queue(Nanos /*timeout*/) override {
     store_->begin_stop();
     client_pause_.stop();

@@ -24,7 +24,7 @@ using ::testing::Not;
 class DrainTest : public ::testing::Test, private Drain::Node, private Drain::Archive {
  protected:
   bool drain() {
-    Drain::Archive* const archive = has_archive_ ? this : nullptr;
+    Drain::Archive* const archive = has_backups_ ? this : nullptr;
     return Drain(*this, archive, clock_, sleeper_, options_).run();
   }
 
@@ -36,6 +36,9 @@ class DrainTest : public ::testing::Test, private Drain::Node, private Drain::Ar
   bool has_other_voters_ = true;
   bool can_leave_ = true;
   Drain::Queued queued_ = Drain::Queued::kStored;
+  bool votes_ = true;
+  Drain::OtherVoters others_;
+  bool has_backups_ = true;
   bool has_archive_ = true;
   bool has_backup_ = true;
   bool has_acknowledged_writes_ = true;
@@ -48,6 +51,8 @@ class DrainTest : public ::testing::Test, private Drain::Node, private Drain::Ar
   bool has_leader() override { return has_leader_; }
   bool is_member() override { return true; }
   bool has_other_voters() override { return has_other_voters_; }
+  bool votes() override { return votes_; }
+  Drain::OtherVoters ask_other_voters() override { return others_; }
   Drain::Queued drain_queue(Nanos timeout) override {
     calls_.push_back("queue " + format_duration(timeout));
     return queued_;
@@ -64,6 +69,7 @@ class DrainTest : public ::testing::Test, private Drain::Node, private Drain::Ar
     leads_ = false;
   }
 
+  bool has_archive() override { return has_archive_; }
   Nanos stop_timeout() override { return 30s; }
   bool has_backup() override { return has_backup_; }
   bool has_acknowledged_writes() override { return has_acknowledged_writes_; }
@@ -97,7 +103,7 @@ TEST_F(DrainTest, FirstBackupMayTakeTheWholeTimeoutButLeavesAShortUpload) {
 }
 
 TEST_F(DrainTest, SpooledRequestsAreSafeAndShortenTheWaitForClients) {
-  has_archive_ = false;
+  has_backups_ = false;
   queued_ = Drain::Queued::kSpooled;
   EXPECT_TRUE(drain());
   EXPECT_THAT(calls_, Contains("clients 1s"));
@@ -109,7 +115,7 @@ TEST_F(DrainTest, SpooledRequestsAreMissingFromTheArchive) {
 }
 
 TEST_F(DrainTest, RequestsAtRiskMakeItIncomplete) {
-  has_archive_ = false;
+  has_backups_ = false;
   queued_ = Drain::Queued::kAtRisk;
   EXPECT_FALSE(drain());
 }
@@ -158,6 +164,98 @@ TEST_F(DrainTest, FollowerStaysWhileTheLeaderNeedsItsQuorumForABackup) {
 
 TEST_F(DrainTest, MemberWithoutLeaderReportsWritesThatItHasNotApplied) {
   leads_ = has_leader_ = has_acknowledged_writes_ = false;
+  EXPECT_FALSE(drain());
+}
+
+// The same leader with backups, but without an archive. It has two other voters, which are gone.
+class LastBackupTest : public DrainTest {
+ protected:
+  LastBackupTest() {
+    has_archive_ = false;
+    others_ = {.count = 2};
+  }
+  void follow_a_stopping_leader() {
+    leads_ = false;
+    others_ = {.count = 2, .responding = 1, .last_leader_responds = true};
+    upload_ = {Code::kNoLeader, "only the node that has led last can store the last backup"};
+  }
+};
+
+TEST_F(LastBackupTest, RollingRestartNeitherUploadsNorWaits) {
+  others_ = {.count = 2, .responding = 2, .serving = 2};
+  EXPECT_TRUE(drain());
+  EXPECT_THAT(calls_, ElementsAre("queue 5s", "clients 10s", "transfer"));
+  EXPECT_EQ(sleeper_.elapsed(), 0s);
+}
+
+TEST_F(LastBackupTest, LastVoterTakesItAfterItsClients) {
+  EXPECT_TRUE(drain());
+  EXPECT_THAT(calls_, ElementsAre("queue 5s", "clients 10s", "archive 30s"));
+}
+
+TEST_F(LastBackupTest, HalfOfTheVotersCannotGoOn) {
+  others_ = {.count = 3, .responding = 2, .serving = 2};
+  EXPECT_TRUE(drain());
+  EXPECT_EQ(calls_.back(), "archive 30s");
+}
+
+TEST_F(LastBackupTest, VoterLeavesItToALeaderThatServes) {
+  follow_a_stopping_leader();
+  others_.last_leader_serves = true;
+  EXPECT_TRUE(drain());
+  EXPECT_THAT(calls_, ElementsAre("queue 5s", "clients 10s"));
+}
+
+TEST_F(LastBackupTest, ReadReplicaOwesNone) {
+  leads_ = votes_ = false;
+  EXPECT_TRUE(drain());
+  EXPECT_THAT(calls_, ElementsAre("queue 5s", "clients 10s"));
+}
+
+TEST_F(LastBackupTest, LeaderKeepsItsRoleAndWaitsForTheQueuesOfStoppingVoters) {
+  others_ = {.count = 2, .responding = 2, .draining = 1};
+  sleeper_.at(1s, [this] { others_.draining = 0; });
+  EXPECT_TRUE(drain());
+  EXPECT_THAT(calls_, ElementsAre("queue 5s", "clients 10s", "archive 29s"));
+}
+
+TEST_F(LastBackupTest, VoterThatNeverEndsItsDrainDelaysItOnlyBriefly) {
+  others_ = {.count = 2, .responding = 2, .draining = 1};
+  EXPECT_TRUE(drain());
+  EXPECT_EQ(calls_.back(), "archive 27s");
+}
+
+TEST_F(LastBackupTest, FollowerWaitsUntilTheStoppingLeaderHasStoredIt) {
+  follow_a_stopping_leader();
+  sleeper_.at(8s, [this] { upload_ = {}; });
+  EXPECT_TRUE(drain());
+  EXPECT_EQ(sleeper_.elapsed(), 8s);
+}
+
+TEST_F(LastBackupTest, FollowerFailsOnceNobodyCanStoreIt) {
+  follow_a_stopping_leader();
+  sleeper_.at(2s, [this] { others_ = {.count = 2}; });
+  EXPECT_FALSE(drain());
+  EXPECT_EQ(sleeper_.elapsed(), 2s);
+}
+
+TEST_F(LastBackupTest, UnreachableStorageFailsTheStopAtTheTimeout) {
+  upload_ = {Code::kUnavailable, "no connection"};
+  EXPECT_FALSE(drain());
+  EXPECT_EQ(sleeper_.elapsed(), 29500ms);
+}
+
+TEST_F(LastBackupTest, RefusalIsNotRetried) {
+  upload_ = {Code::kFailed, "the last backup there is of another cluster"};
+  EXPECT_FALSE(drain());
+  EXPECT_EQ(sleeper_.elapsed(), 0s);
+}
+
+TEST_F(LastBackupTest, WritesThatItCannotHaveFailTheStop) {
+  has_acknowledged_writes_ = false;
+  EXPECT_FALSE(drain());
+  has_acknowledged_writes_ = true;
+  queued_ = Drain::Queued::kSpooled;
   EXPECT_FALSE(drain());
 }
 
