@@ -7,6 +7,7 @@
 
 #include "cluster/peer/peer_protocol.h"
 #include "common/base/disk_space.h"
+#include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "storage/dedup/outcome_journal.h"
@@ -31,6 +32,7 @@ constexpr std::size_t kPartAnswerBytesMax = kPartBytes + (1 << 20);
 constexpr std::uint64_t kSyncBytes = 32 << 20;
 // A repeated failure is logged again after this time.
 constexpr auto kRepeatFailureAfter = 10min;
+constexpr auto kLogProgressEvery = 5s;
 
 bool is_same(const Status& one, const Status& other) {
   // The text contains the free space, which changes all the time.
@@ -198,6 +200,7 @@ Status SnapshotFetch::fetch_file(const Transfer& transfer, SnapshotFile which, s
   Result<std::unique_ptr<File>> file = files.open(path, FileSystem::Open::kCreateOrTruncate);
   if (!file.ok()) return file.error();
   std::uint64_t synced = 0;
+  TimePoint next_progress = later(clock_.now(), kLogProgressEvery);
   for (std::uint64_t at = 0; at < size;) {
     const Result<Bytes> part = fetch_part(transfer, which, at);
     if (!part.ok()) return part.error();
@@ -206,6 +209,11 @@ Status SnapshotFetch::fetch_file(const Transfer& transfer, SnapshotFile which, s
     }
     RETURN_IF_ERROR((*file)->write(at, *part));
     at += part->size();
+    if (clock_.now() >= next_progress && at < size) {
+      log("snapshot", "fetched {} of {} from {}", format_bytes(at), format_bytes(size),
+          transfer.from.address);
+      next_progress = later(clock_.now(), kLogProgressEvery);
+    }
     if (at - synced < kSyncBytes) continue;
     RETURN_IF_ERROR((*file)->sync_data());
     synced = at;

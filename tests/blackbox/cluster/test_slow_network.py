@@ -1,5 +1,7 @@
 """Members with a slow network between them: what is large takes its time, and nothing else does."""
 
+import re
+
 import pytest
 
 from fakes.slow_link import SlowLink
@@ -41,3 +43,21 @@ def test_write_longer_than_election_timeout_keeps_leader(trio, through):
     assert [node.client.status("store.raft.term") for node in trio] == [term] * 3
     for node in trio:
         eventually(lambda: node.rows() == 2)
+
+
+def test_new_member_says_how_far_its_download_is(make_member, request):
+    raft_port, = free_ports(1)
+    link = SlowLink(raft_port)
+    request.addfinalizer(link.close)
+    leader = make_member(*TIMES, "-raft-adv-addr", link.address)
+    leader.settle_at(leader.host, leader.port, raft_port)
+    leader.start()
+    leader.client.must(TABLE, f"INSERT INTO t(v) VALUES(randomblob({20 * MEBI}))")
+    link.slow_down(2 * MEBI)
+    joiner = make_member(*TIMES, "-join", link.address)
+    joiner.launch()
+    eventually(lambda: re.search(r"fetched \S+ \w+ of \S+ \w+ from", joiner.log()), within=60)
+    reply = joiner.client.send("GET", "/readyz")
+    assert reply.status == 503 and "is downloading the database from the leader" in reply.text
+    link.slow_down(None)
+    eventually(joiner.is_ready, within=60)

@@ -53,11 +53,15 @@ net::Response status_response(LocalNode& node, const net::Parameters& parameters
 std::string why_not_ready(LocalNode& node) {
   replica::Store* store = node.store();
   if (store == nullptr) return "[+]leader does not exist";
+  const std::string line = "[+]leader ok\n[+]store not ready";
   if (!store->member().leader()) {
+    // A new member learns who leads only from the members in its first snapshot.
+    if (node.cluster()->report().snapshots_in.running) {
+      return line + ": this node is downloading the database from the leader";
+    }
     const std::string why = node.cluster()->voter_refusal();
     return "[+]leader does not exist" + (why.empty() ? "" : ": " + why);
   }
-  const std::string line = "[+]leader ok\n[+]store not ready";
   if (const Status takes = node.cluster()->takes_writes(); !takes.ok())
     return line + ": " + takes.text();
   if (const replica::Store::Applying stuck = store->stuck_request()) {
