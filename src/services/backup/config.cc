@@ -342,7 +342,7 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
   RETURN_IF_ERROR(object.read("prune_predecessors", config.prune_predecessors));
   RETURN_IF_ERROR(read_duration(object, "stop_timeout", config.stop_timeout));
   RETURN_IF_ERROR(object.read("backup_at_stop", config.backup_at_stop));
-  RETURN_IF_ERROR(object.read("handover", config.handover));
+  if (object.has("handover")) RETURN_IF_ERROR(object.read("handover", config.handover.emplace()));
   RETURN_IF_ERROR(object.read("replaces", config.replaces));
   RETURN_IF_ERROR(object.read("verify", verify));
   config.compress = !no_compress;
@@ -366,8 +366,9 @@ Result<BackupConfig> BackupConfig::parse(BytesView json) {
     if (!config.timestamp) return invalid("history requires timestamp");
     if (config.vacuum) return invalid("history cannot be combined with vacuum");
     if (!config.backup_at_stop) return invalid("history requires backup_at_stop");
-  } else if (config.handover) {
-    return invalid("handover requires history");
+  }
+  if (config.handover == true && !config.backup_at_stop) {
+    return invalid("handover requires backup_at_stop");
   }
   Result<Place> place = parse_place(*envelope);
   if (!place.ok()) return place.error();

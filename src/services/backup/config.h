@@ -75,7 +75,8 @@ struct BackupConfig {
   bool backup_at_stop = true;
   // For storing them. Kubernetes kills a process after 30 s by default.
   std::chrono::nanoseconds stop_timeout = std::chrono::seconds(20);
-  bool handover = false;          // see archive::Handover
+  // See archive::Handover. Nullopt: the file of -auto-restore decides.
+  std::optional<bool> handover = std::nullopt;
   bool has_daily_copies = false;  // see DailyCopies
 
   // From flags, because an earlier release would ignore such keys and store plain text.
@@ -104,7 +105,8 @@ struct RestoreConfig {
 
   // Whether it asks for the newest backup, and all writes after that.
   [[nodiscard]] bool takes_all() const {
-    return (time ? *time == WallTime::max() : timestamp) && history != History::kOff;
+    const bool lists_storage = timestamp || continue_if_missing;
+    return (time ? *time == WallTime::max() : lists_storage) && history != History::kOff;
   }
 
   static Result<RestoreConfig> parse(BytesView json);

@@ -66,7 +66,7 @@ Status AutomaticBackups::prepare() {
 }
 
 std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId member) const {
-  if (!config_ || !config_->handover) return nullptr;
+  if (!config_ || !config_->handover.value_or(false)) return nullptr;
   return std::make_unique<HandoverService>(
       *config_,
       archive::NodeNames{"", peer::to_text(member), context_.database, {config_->replaces}},

@@ -197,6 +197,8 @@ TEST(BackupConfigTest, RefusesKeysThatWouldHaveNoEffect) {
             "prune_predecessors requires keep");
   EXPECT_EQ(error_of_backup(R"("timestamp":true,"history":"1s","backup_at_stop":false,)" + rest),
             "history requires backup_at_stop");
+  EXPECT_EQ(error_of_backup(R"("handover":true,"backup_at_stop":false,)" + rest),
+            "handover requires backup_at_stop");
 }
 
 TEST(BackupConfigTest, IgnoresInvalidKeysForEncryption) {
