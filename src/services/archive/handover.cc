@@ -98,7 +98,7 @@ Result<std::string> Handover::other_owner() {
   if (*owner && !names_.replaces((*owner)->cluster)) return (*owner)->cluster;
   if (!*owner) {
     // A node with the wrong data must not displace the right one.
-    const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), true);
+    const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), names_.has_timestamps);
     if (!last.ok()) return last.error();
     if (*last && (*last)->version.cluster != names_.cluster) return std::string();
   }
@@ -267,7 +267,7 @@ Result<Handover::Standing> Handover::standing() {
     if (!is_fork.ok()) return is_fork.error();
     if (*is_fork) return Standing::kForked;
   }
-  const auto stored = backup::last_backup(bucket_.storage(), bucket_.name(), true);
+  const auto stored = backup::last_backup(bucket_.storage(), bucket_.name(), names_.has_timestamps);
   if (!stored.ok()) return stored.error();
   if (!*stored) return Standing::kCurrent;
   // A cluster's first change causes a backup, before any other object of that cluster.

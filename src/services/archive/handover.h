@@ -36,6 +36,10 @@ namespace rqlite::archive {
 // A serving node that cannot reach the storage keeps taking writes. If a new cluster then gives up
 // on it, the node has missed the handover, and the archive may fork (branches.h).
 //
+// Without an archive, a backup takes the place of the last writes. No links connect the clusters
+// then, so a waiting node cannot tell that a successor's writes continue its own, and keeps
+// waiting.
+//
 // Has no thread; not thread-safe. Calls block.
 class Handover {
  public:

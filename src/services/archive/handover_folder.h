@@ -19,6 +19,8 @@ struct NodeNames {
   // By the operator's will: clusters whose storage this one takes without a restore, and a former
   // name of the database.
   std::vector<std::string> replaced = {};
+  // Whether the names of its backups have time stamps.
+  bool has_timestamps = true;
 
   [[nodiscard]] bool replaces(const std::string& name) const;
 };

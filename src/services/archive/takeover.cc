@@ -30,7 +30,7 @@ Status Takeover::check_database() {
   if (!owner.ok()) return owner.error();
   std::string database = *owner ? (*owner)->database : "";
   if (!*owner) {
-    const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), true);
+    const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), names_.has_timestamps);
     if (!last.ok()) return last.error();
     if (*last) database = (*last)->version.database;
   }

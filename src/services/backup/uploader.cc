@@ -223,7 +223,10 @@ Status Uploader::store_last(const Version& version) {
     return {Code::kNoLeader, "only the node that has led last can store the last backup"};
   }
   Status status = make_backup(claim, last, Occasion::kStop);
-  report_attempt(status);
+  // A handover tries again every second.
+  if (std::exchange(last_backup_failure_, status.text()) != status.text() || status.ok()) {
+    report_attempt(status);
+  }
   if (status.code() != Code::kFailed || !last.ok()) return status;
   // The next attempt decides anew if another node has stored a backup meanwhile.
   const Result<std::optional<Stored>> now = last_backup();
@@ -320,7 +323,9 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim, 
   if (deps_.archive == nullptr) {
     // Only a successor may follow this cluster's backups. If this cluster goes on nevertheless, the
     // successor may be a copy that nobody wants.
-    return stored && occasion == Occasion::kStop ? Side::kSuperseded : Side::kUndecided;
+    const bool has_ended =
+        deps_.owner() == Owner::kAnother || (stored && occasion == Occasion::kStop);
+    return has_ended ? Side::kSuperseded : Side::kUndecided;
   }
   // Restores have rules for the clusters that the archive connects.
   if (stored) return std::nullopt;

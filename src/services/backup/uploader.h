@@ -23,7 +23,7 @@
 
 namespace rqlite::backup {
 
-// The cluster that owns the storage. Only the key "handover" makes one known.
+// The cluster that owns the storage. Only a handover makes one known.
 enum class Owner : std::uint8_t { kUnknown, kThis, kAnother };
 
 // The database that is backed up.
@@ -134,8 +134,8 @@ class Uploader {
   // Makes a backup if the archive wants one. Pauses longer each time that this does not satisfy it,
   // unless `is_urgent`.
   void serve_archive(bool is_urgent = false) EXCLUDES(mutex_);
-  // For a node that stops, and has no archive: makes a backup unless the storage has all changes.
-  // kNoLeader: only another node may make it. A temporary error: try again.
+  // For a node that stops or hands over, and has no archive: makes a backup unless the storage has
+  // all changes. kNoLeader: only another node may make it. A temporary error: try again.
   Status back_up_last() EXCLUDES(mutex_);
   [[nodiscard]] UploadReport report() const EXCLUDES(mutex_);
 
@@ -218,6 +218,8 @@ class Uploader {
   TimePoint next_look_{};
   TimePoint next_extra_{};  // backup for the archive
   Nanos extra_pause_{0};
+  // The text of the outcome of the last store_last() that has tried to make a backup.
+  std::string last_backup_failure_;
   std::vector<Version> forks_;
   std::uint64_t sent_ = 0;  // the highest index that this node has tried to store
 

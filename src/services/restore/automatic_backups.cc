@@ -46,6 +46,17 @@ Status add_keys(const Context& context, backup::BackupConfig& config) {
   return {};
 }
 
+// Whether the files are those of a container that gets its data from its own backups at each start.
+// rqlite has neither of the two keys, so a node with its files never depends on a handover.
+bool needs_handover(const Context& context, const backup::BackupConfig& config) {
+  if (context.restore_file.empty() || !config.backup_at_stop) return false;
+  // A start that needs this file reports its errors.
+  const Result<backup::RestoreConfig> restore =
+      backup::read_restore_config(context.restore_file, context.files, context.environment);
+  return restore.ok() && text_of(restore->place) == text_of(config.place) &&
+         (config.history > Nanos::zero() || restore->continue_if_missing);
+}
+
 }  // namespace
 
 AutomaticBackups::AutomaticBackups(const Context& context)
@@ -61,15 +72,17 @@ Status AutomaticBackups::prepare() {
     return invalid(
         "failed to start auto-backups: the key history cannot be combined with -history 0");
   }
+  has_handover_ = config->handover ? *config->handover : needs_handover(context_, *config);
   config_ = std::move(*config);
   return {};
 }
 
 std::unique_ptr<HandoverService> AutomaticBackups::make_handover(raft::RaftId member) const {
-  if (!config_ || !config_->handover.value_or(false)) return nullptr;
+  if (!config_ || !has_handover_) return nullptr;
   return std::make_unique<HandoverService>(
       *config_,
-      archive::NodeNames{"", peer::to_text(member), context_.database, {config_->replaces}},
+      archive::NodeNames{
+          "", peer::to_text(member), context_.database, {config_->replaces}, config_->timestamp},
       context_);
 }
 
@@ -135,13 +148,14 @@ Status AutomaticBackups::complete(TimePoint deadline) {
 }
 
 Status AutomaticBackups::archive_writes(TimePoint deadline) {
-  if (!config_ || config_->history == Nanos::zero()) return {};
+  if (!config_ || (config_->history == Nanos::zero() && !has_handover_)) return {};
   // A load may itself be what ends the start.
   Pause pause(clock_);
   const TimePoint started_by = std::min(deadline, later(clock_.now(), std::chrono::seconds(5)));
   while (!service() && clock_.now() < started_by) (void)pause.sleep(std::chrono::milliseconds(20));
   const auto running = service();
   if (!running) return {Code::kUnavailable, "the node is still starting"};
+  if (!archive_) return running->back_up_last(database_->version().index, deadline);
   if (database_->has_nothing_new() || running->report().last_index >= database_->version().index) {
     return {};
   }

@@ -31,11 +31,12 @@ class AutomaticBackups final : private FinalUpload {
   Status prepare();
   // Begins the backups that prepare() has found. `node` must outlive them, until stop().
   void start(const OpenNode& node, std::function<backup::Owner()> owner);
-  // After prepare(). Null without the key "handover".
+  // After prepare(). Null if the node takes no part in handovers.
   [[nodiscard]] std::unique_ptr<HandoverService> make_handover(raft::RaftId member) const;
 
   // Uploads the applied writes, and the backup that they need. Blocks until `deadline`, or until an
-  // attempt fails. Ok at once without the key "history".
+  // attempt fails. Without the key "history", it stores a backup if the node takes part in
+  // handovers, and else nothing.
   Status archive_writes(TimePoint deadline);
 
   // Call this when a stop begins. Returns what the stop must upload. If that is nothing, it
@@ -71,6 +72,8 @@ class AutomaticBackups final : private FinalUpload {
   replica::Store* store_ = nullptr;  // set by start()
   raft::Index last_acknowledged_;    // at most, when the stop began
   std::optional<backup::BackupConfig> config_;
+  // The key "handover", or its default.
+  bool has_handover_ = false;
   std::shared_ptr<Pause> pause_;  // ends the waits of the backups for the store
   // These three are set before `service_`, which makes them visible to report(). The archive and a
   // stop ask `database_`, whose waits `archive_pause_` ends.

@@ -30,6 +30,7 @@ HandoverService::HandoverService(const backup::BackupConfig& config, archive::No
                                  const Context& context)
     : place_(config.place),
       leave_timeout_(std::max(config.stop_timeout, kHandoverCallTimeout)),
+      has_archive_(config.history > Nanos::zero()),
       names_(std::move(names)),
       context_(context),
       clock_(context.clock),
@@ -135,6 +136,12 @@ Status HandoverService::poll() {
   Status status = handover_->poll();
   if (handover_->is_owner()) owner_ = backup::Owner::kThis;
   resume_ = handover_->resume();
+  // Followers may still deliver queued writes, and keep their markers until a backup has those.
+  // Only the leader can take it, and its uploader logs a failure.
+  if (!has_archive_ && handover_->state() == Handover::State::kWaiting &&
+      parts_->node.store.member().is_leader()) {
+    (void)parts_->archive_writes(later(clock_.now(), Handover::kPollEvery));
+  }
   return status;
 }
 

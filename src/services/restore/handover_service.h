@@ -78,6 +78,7 @@ class HandoverService final : private archive::Handover::Node {
 
   const backup::Place place_;
   const Nanos leave_timeout_;
+  const bool has_archive_;
   const archive::NodeNames names_;
   const Context& context_;
   const Clock& clock_;

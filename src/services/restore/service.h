@@ -71,7 +71,7 @@ class Service {
   const Context context_;
   std::unique_ptr<OpenNode> node_;  // null before open()
   AutomaticBackups backups_{context_};
-  std::unique_ptr<HandoverService> handover_;  // null without the key "handover"
+  std::unique_ptr<HandoverService> handover_;  // null if the node takes no part in handovers
   AutoRestore restore_{context_};
   FinalUpload* final_upload_ = nullptr;
   TimePoint next_step_down_;

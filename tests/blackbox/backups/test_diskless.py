@@ -6,6 +6,7 @@ import shutil
 import signal
 import sqlite3
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -155,6 +156,36 @@ def test_idle_cluster_stores_a_backup_if_that_of_its_origin_is_gone(start, docum
         backup.unlink()
     wait_for(node, "num_uploads_ok")
     assert restored(flags[1]) == rows
+
+
+@pytest.mark.parametrize("voters", [1, 3])
+def test_deployment_with_the_least_keys_loses_no_write(voters, make_member, home):
+    settings = home / "storage.json"
+    settings.write_text(json.dumps(directory(home / "b") | {"interval": "1h", "continue_if_missing": True}))
+    flags = ["-auto-restore", str(settings), "-auto-backup", str(settings)]
+
+    def start():
+        node = make_member(*flags)
+        node.start()
+        return node
+
+    old = bootstrap([make_member(*flags) for _ in range(3)]) if voters > 1 else [start()]
+    old[0].client.must(TABLE)
+
+    def keep_writing(node):
+        return sum(1 for _ in iter(lambda: node.client.queue([[INSERT, "a"]]).status, 503))
+
+    with ThreadPoolExecutor(voters) as clients:
+        acknowledged = clients.map(keep_writing, old)
+        new = start()
+        assert sum(acknowledged) == len(new.client.rows(SELECT)) > 0
+    assert [node.stop() for node in old] == [0] * voters
+
+
+def test_node_that_restores_from_another_storage_takes_no_part_in_handovers(start, documented, backups, home):
+    restore = backups.restore(directory(home / "elsewhere"), continue_if_missing=True)
+    archive(start([*restore, *documented(directory(home / "b"))[2:]]), TABLE)
+    assert not list(home.glob("*/history/handover-*"))
 
 
 def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, documented, home):

@@ -21,14 +21,18 @@ constexpr std::size_t kAliveMax = 3;
 constexpr Nanos kServesWithin = 45s;
 constexpr int kRunbookStepsMax = 3;
 
-// The manual's file for a container without a disk.
-std::string storage_file(bool prunes_soon) {
+// The manual's file for a container without a disk, or one with fewer keys.
+std::string storage_file(bool prunes_soon, bool has_timestamps, bool has_archive) {
+  std::string keys = has_archive ? R"("history": "1s", )" : "";
+  if (has_timestamps) {
+    keys += fmt::format(R"("timestamp": true, "keep": {}, "prune_predecessors": true,)",
+                        prunes_soon ? 2 : 48);
+  }
   return fmt::format(
-      R"({{"type": "s3", "interval": "{}", "timestamp": true, "history": "1s", "handover": true,
-           "keep": {}, "prune_predecessors": true, "continue_if_missing": true, "timeout": "1h",
+      R"({{"type": "s3", "interval": "{}", {} "continue_if_missing": true, "timeout": "1h",
            "sub": {{"region": "r", "bucket": "b", "path": "db.gz", "endpoint": "{}",
                     "force_path_style": true, "access_key_id": "a", "secret_access_key": "s"}}}})",
-      prunes_soon ? "15s" : "1h", prunes_soon ? 2 : 48, SimBucket::kEndpoint);
+      prunes_soon ? "15s" : "1h", keys, SimBucket::kEndpoint);
 }
 
 template <class Items>
@@ -60,15 +64,15 @@ void Deployment::run() {
   start_empty();
   Container* const last = await_writer(kServesWithin);
   if (last == nullptr) fail("a new container cannot restore");
-  ledger_.check_restore(*last);
+  ledger_.check_restore(*last, has_archive_);
 }
 
 Container& Deployment::start(Volume& volume) {
-  Container& container = containers_.emplace_back(
-      Container::Setup{bucket_, random_, volume, storage_file(prunes_soon_), locks_,
-                       any_of(random_, std::array<Nanos, 3>{1s, 3s, 30s}),
-                       std::bind_front(&Ledger::on_acknowledged, &ledger_),
-                       std::bind_front(&Ledger::on_exit, &ledger_)});
+  Container& container = containers_.emplace_back(Container::Setup{
+      bucket_, random_, volume, storage_file(prunes_soon_, has_timestamps_, has_archive_), locks_,
+      any_of(random_, std::array<Nanos, 3>{1s, 3s, 30s}),
+      std::bind_front(&Ledger::on_acknowledged, &ledger_),
+      std::bind_front(&Ledger::on_exit, &ledger_)});
   log("test", "start {}", container.id());
   if (has_bad_links_ && random_.chance(0.2) && !are_faults_over_) disturb(container);
   return container;
@@ -187,9 +191,10 @@ Container& Deployment::end_outage() {
   if (alive().empty()) start_empty();
   for (int steps = 0;; steps++) {
     if (Container* writer = await_writer(kServesWithin)) return *writer;
-    // A node restores only what continues its data. Nothing does if it has none, or after pruning.
+    // A node restores only what continues its data. Nothing does if it has none, or after pruning,
+    // and only an archive shows that anything does.
     const auto has_rows = [](Container* each) { return each->volume().has("(row "); };
-    if (!was_disturbed_ && !prunes_soon_ && std::ranges::any_of(alive(), has_rows))
+    if (!was_disturbed_ && !prunes_soon_ && has_archive_ && std::ranges::any_of(alive(), has_rows))
       fail("no container takes writes, without any fault");
     if (steps == kRunbookStepsMax) fail("the runbook does not end the outage");
     log("test", "follow the runbook");

@@ -51,6 +51,8 @@ class Deployment {
   const bool has_pauses_ = random_.chance(0.4);
   const bool has_bad_links_ = random_.chance(0.7);
   const bool prunes_soon_ = random_.chance(0.3);
+  const bool has_archive_ = random_.chance(0.65);
+  const bool has_timestamps_ = has_archive_ || random_.chance(0.5);
 
   SimBucket bucket_{random_, random_.chance(0.5) ? Provider::kAmazon : Provider::kGoogle};
   std::deque<Volume> volumes_;

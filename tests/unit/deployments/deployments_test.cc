@@ -80,6 +80,7 @@ void count_events(std::string_view log, std::map<std::string, int>& counts) {
       {"missed handovers", "handed over too late"},
       {"resumptions with data", "takes writes again"},
       {"resumptions by a restore", "restores its backup"},
+      {"side backups", "is in the side backup"},
       {"restores of a fork", "two clusters have written"},
       {"steps of the runbook", "follow the runbook"}};
   counts["histories"]++;

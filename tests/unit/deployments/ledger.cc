@@ -46,7 +46,7 @@ void Ledger::on_exit(Container& container) {
   for (auto& [row, write] : writes_) write.is_promised |= write.volume == &container.volume();
 }
 
-void Ledger::check_restore(Container& last) {
+void Ledger::check_restore(Container& last, bool has_archive) {
   std::vector<std::string> rows;
   rows.reserve(writes_.size());
   for (const auto& [row, write] : writes_) rows.push_back(row);
@@ -61,7 +61,8 @@ void Ledger::check_restore(Container& last) {
     const bool is_stored = !std::ranges::contains(lacking, row);
     const bool has_key = last.knows_key_of(row);
     if (has_key && !is_stored) fail(row + " is lost, but a retry does not store it");
-    if (is_stored && !has_key && !has_backup_without_base_) fail("the key of " + row + " is lost");
+    if (is_stored && !has_key && has_archive && !has_backup_without_base_)
+      fail("the key of " + row + " is lost");
   }
 }
 

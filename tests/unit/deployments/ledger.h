@@ -20,9 +20,8 @@ namespace rqlite::deployments {
 //   them. The new cluster then warns.
 // - The last restore has all writes of a volume whose container has exited with status 0.
 // - A write that the last restore lacks is still on its volume.
-// - The last restore has the idempotency keys of exactly the writes that it has, unless a backup
-// was
-//   stored without its base.
+// - The last restore has the idempotency keys of exactly the writes that it has, unless there is no
+//   archive, or a backup was stored without its base.
 class Ledger {
  public:
   explicit Ledger(std::deque<Container>& containers) : containers_(containers) {}
@@ -31,7 +30,7 @@ class Ledger {
   void on_acknowledged(Container& container, const std::string& row);
   void on_exit(Container& container);
   // `last` has just restored, with no other container alive.
-  void check_restore(Container& last);
+  void check_restore(Container& last, bool has_archive);
 
  private:
   struct Write {

@@ -60,12 +60,11 @@ class ScenarioTest : public ::testing::Test {
 
   // Starts a container with an empty volume, and lets it serve for a while.
   Container& deploy(Nanos writes_apart) {
-    const std::string storage_file =
-        R"({"type": "s3", "interval": "1h", "timestamp": true, "history": "1s", "handover": true,
-            "continue_if_missing": true,
+    const std::string storage_file = "{" + keys_ +
+                                     R"("type": "s3", "interval": "1h", "continue_if_missing": true,
             "sub": {"region": "r", "bucket": "b", "path": "db.gz", "force_path_style": true,
                     "access_key_id": "a", "secret_access_key": "s", "endpoint": ")" +
-        std::string(SimBucket::kEndpoint) + "\"}}";
+                                     std::string(SimBucket::kEndpoint) + "\"}}";
     Container& container = containers_.emplace_back(Container::Setup{
         bucket_, random_, volumes_.emplace_back(), storage_file, locks_.path(), writes_apart,
         [this](Container&, const std::string& row) { rows_.push_back(row); }, [](Container&) {}});
@@ -88,6 +87,11 @@ class ScenarioTest : public ::testing::Test {
   }
   // Container::lacks() waits, during which `rows_` may grow, so it gets a copy.
   [[nodiscard]] std::vector<std::string> acknowledged_rows() const { return rows_; }
+
+  [[nodiscard]] const std::string& log() const { return log_; }
+
+  // Of the storage file, beside the required ones, each with a comma after it.
+  std::string keys_ = R"("timestamp": true, "history": "1s", )";
 
  private:
   static constexpr std::uint64_t kSeed = 1;

@@ -1,0 +1,97 @@
+// Deployments whose file has no "history", so that only backups carry the writes.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "deployments/scenario_fixture.h"
+
+namespace rqlite::deployments {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// The parameter says whether the backups have time stamps.
+class WithoutArchiveTest : public ::testing::WithParamInterface<bool>, public ScenarioTest {
+ protected:
+  WithoutArchiveTest() { keys_ = GetParam() ? R"("timestamp": true, )" : ""; }
+
+  void turn_handover_off() { keys_ += R"("handover": false, )"; }
+  // The acknowledged rows of one container.
+  [[nodiscard]] std::vector<std::string> rows_of(const Container& container) const {
+    std::vector<std::string> rows = acknowledged_rows();
+    std::erase_if(rows, [&](const std::string& row) {
+      return !row.ends_with(" of " + std::to_string(container.id()) + ")");
+    });
+    return rows;
+  }
+};
+
+TEST_P(WithoutArchiveTest, StopLosesNoWrite) {
+  turn_handover_off();
+  simulate([&] {
+    stop_cleanly(deploy(kWrites));
+    EXPECT_THAT(deploy(kNeverWrites).lacks(acknowledged_rows()), IsEmpty());
+  });
+}
+
+TEST_P(WithoutArchiveTest, OverlappingDeploymentsLoseNoWrite) {
+  simulate([&] {
+    Container& first = deploy(kWrites);
+    Container& second = deploy(kWrites);
+    stop_cleanly(first);
+    Container& third = deploy(kNeverWrites);
+    stop_cleanly(second);
+    EXPECT_THAT(third.lacks(acknowledged_rows()), IsEmpty());
+  });
+}
+
+TEST_P(WithoutArchiveTest, OldContainerResumesAfterAnAbandonedDeployment) {
+  simulate([&] {
+    Container& old = deploy(kWrites);
+    stop_cleanly(deploy(kNeverWrites));
+    EXPECT_TRUE(old.takes_writes());
+  });
+}
+
+TEST_P(WithoutArchiveTest, OldContainerDoesNotResumeWithoutTheWritesOfItsSuccessor) {
+  simulate([&] {
+    Container& old = deploy(kWrites);
+    stop_cleanly(deploy(kWrites));
+    EXPECT_FALSE(old.takes_writes());
+    EXPECT_THAT(deploy(kNeverWrites).lacks(acknowledged_rows()), IsEmpty());
+  });
+}
+
+TEST_P(WithoutArchiveTest, LateBackupWithoutAHandoverDoesNotEndTheBackupsOfTheNewCluster) {
+  turn_handover_off();
+  simulate([&] {
+    Container& old = deploy(kWrites);
+    Container& next = deploy(kWrites);
+    stop_cleanly(old);
+    stop_cleanly(next);
+    EXPECT_THAT(log(), HasSubstr("the cluster before has stored a backup"));
+    EXPECT_THAT(deploy(kNeverWrites).lacks(rows_of(next)), IsEmpty());
+  });
+}
+
+TEST_P(WithoutArchiveTest, ContainerThatStopsAfterItsSuccessorHasStoredABackupFails) {
+  turn_handover_off();
+  simulate([&] {
+    Container& old = deploy(kWrites);
+    Container& next = deploy(kWrites);
+    stop_cleanly(next);
+    old.terminate();
+    settle();
+    EXPECT_EQ(old.exit_status(), 1);
+    EXPECT_THAT(deploy(kNeverWrites).lacks(rows_of(next)), IsEmpty());
+    EXPECT_THAT(log(), HasSubstr("Get them from the backup superseded-"));
+  });
+}
+
+INSTANTIATE_TEST_SUITE_P(Timestamps, WithoutArchiveTest, ::testing::Bool());
+
+}  // namespace
+}  // namespace rqlite::deployments
