@@ -13,6 +13,7 @@
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/result.h"
+#include "common/base/text.h"
 #include "common/base/watched_files.h"
 #include "rqlited/reload_states.h"
 
@@ -71,7 +72,9 @@ class ReloadedFile {
     if (status.ok()) {
       log("rqlited", "reloaded {} from {}", kind_.name, path_);
     } else {
-      log("rqlited", "failed to reload {}, keeping the current one: {}", kind_.name, status.text());
+      for (const std::string_view mistake : split_trimmed(status.text(), '\n')) {
+        log("rqlited", "failed to reload {}, keeping the current one: {}", kind_.name, mistake);
+      }
     }
     return content;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/duration.h"
+#include "common/json/mistakes.h"
 #include "services/history/point.h"
 
 namespace rqlite::rqlited {
@@ -15,7 +16,7 @@ using JobState = jobs::Schedule::State;
 Result<JobsFile::Shared> parse_jobs_file(const std::string& copies, const std::string& path,
                                          const Bytes& text) {
   Result<std::vector<jobs::Job>> all = jobs::parse_jobs(text, copies);
-  if (!all.ok()) return all.error().with_context(path);
+  if (!all.ok()) return mistakes_in(path, all.error());
   return std::make_shared<const std::vector<jobs::Job>>(*std::move(all));
 }
 

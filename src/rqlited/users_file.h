@@ -14,6 +14,10 @@ class UsersFile : public ReloadedFile<auth::Credentials> {
   UsersFile(const std::string& path, FileSystem& files, const Clock& clock, ReloadStates& states);
 };
 
+// Fails with a line for each mistake in the credentials file, including those with which a node
+// starts and shuts a user out.
+Status check_users_file(const std::string& path, FileSystem& files, const Clock& clock);
+
 // The public keys of -auth-jwt-key-file.
 class TokenKeysFile : public ReloadedFile<auth::TokenVerifier> {
  public:

@@ -32,7 +32,7 @@ KINDS = [(3, "/v3/pipeline", ()), (3, "/v3/pipeline", ("atomic",)),
          (1, "/db/request", ()), (1, "/db/request", ("transaction",)),
          (1, "/db/execute", ("queue", "wait", "results")), (3, "/db/transaction", ()),
          (4, "/db/script", ()), (4, "/db/script", ("bail",)), (4, "/db/script", ("atomic",))]
-USERS = [user("*", "status", "ready", "backup"), user("root", "all"),
+USERS = [user("*", "status", "ready"), user("root", "all"),
          user("writer", "limited") | {"tables": {"*": ["read", "insert", "update"], "log": ["delete"]},
                                       "max_rows": 5},
          user("reader", "limited") | {"tables": {"*": ["read"]}}]
@@ -110,7 +110,7 @@ def responses(client, path, body, credentials):
 
 def content(node):
     copy = node.home / "copy"
-    copy.write_bytes(node.client.send("GET", "/db/backup").body)
+    copy.write_bytes(node.client.send("GET", "/db/backup", headers=basic("root", "pw")).body)
     with closing(sqlite3.connect(copy)) as database:
         database.text_factory = bytes
         schema = database.execute("SELECT name, type, sql FROM sqlite_schema").fetchall()

@@ -1,10 +1,12 @@
 #include "api/auth/credentials_file.h"
 
+#include <fmt/format.h>
 #include <simdjson.h>
 
 #include <algorithm>
 #include <map>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "api/auth/bcrypt.h"
@@ -13,6 +15,7 @@
 #include "common/base/date_time.h"
 #include "common/base/text.h"
 #include "common/json/json.h"
+#include "common/json/mistakes.h"
 #include "common/json/unknown_key.h"
 
 namespace rqlite::auth {
@@ -20,6 +23,9 @@ namespace rqlite::auth {
 namespace dom = simdjson::dom;
 
 namespace {
+
+// A generated file has the same mistake in each of its entries.
+constexpr std::size_t kMistakesMax = 100;
 
 // Reads a string; nullopt if `value` is null.
 Status read_text(std::string_view key, dom::element value, std::optional<std::string>& to) {
@@ -39,14 +45,9 @@ struct LimitKeys {
   std::optional<dom::element> tables;
   std::optional<dom::element> max_rows;
   std::optional<dom::element> max_seconds;
-  std::string unknown;   // a key without a meaning
-  std::string repeated;  // a key that the entry has twice
 };
 
 Status read_permissions(dom::element value, UserEntry& to, LimitKeys& keys) {
-  keys.is_limited = to.names_permissions = false;
-  to.permissions = {};
-  to.unknown_permissions.clear();
   if (value.is_null()) return {};
   dom::array names;
   if (value.get_array().get(names) != simdjson::SUCCESS) {
@@ -63,7 +64,12 @@ Status read_permissions(dom::element value, UserEntry& to, LimitKeys& keys) {
     if (name == "limited" || name == "cdc-hwm-update") continue;
     const Permissions permissions = Permissions::of_name(name);
     to.permissions |= permissions;
-    if (permissions.empty()) to.unknown_permissions.emplace_back(name);
+    if (permissions.empty()) {
+      to.withheld.push_back(
+          fmt::format("perms has the unknown permission {}, which allows nothing: correct or "
+                      "remove it",
+                      simdjson::minify(element)));
+    }
   }
   return {};
 }
@@ -115,38 +121,37 @@ Status check_password(const std::string& key, const std::optional<std::string>& 
   return {};
 }
 
-bool runs_any_sql(const UserEntry& entry) {
-  return entry.permissions.without({Permission::kQuery, Permission::kExecute}) != entry.permissions;
+// The first permission of `entry` with which a client reads or changes rows regardless of limits;
+// empty if it has none. History has the rows of all tables, leader-ops shows the statements of
+// other users, and whoever joins gets a copy of the database.
+std::string_view way_around_limits(const UserEntry& entry) {
+  for (const std::string_view name : {"all", "query", "execute", "history", "backup", "load",
+                                      "leader-ops", "join", "join-read-only"}) {
+    // Operators let everybody join if only their nodes can reach the Raft port.
+    if (entry.user == "*" && name.starts_with("join")) continue;
+    if (Permissions::of_name(name).without(entry.permissions).empty()) return name;
+  }
+  return {};
 }
 
-// History has the rows of all tables, and no limits apply to it.
-bool sees_history(const UserEntry& entry) {
-  return entry.permissions.without({Permission::kHistory}) != entry.permissions;
+Status check_has_no_limits(const LimitKeys& keys) {
+  Mistakes mistakes;
+  for (const auto& [key, value] : {std::pair{"tables", keys.tables},
+                                   {"max_rows", keys.max_rows},
+                                   {"max_seconds", keys.max_seconds}}) {
+    if (!value || value->is_null()) continue;
+    mistakes.add(invalid(fmt::format(
+        R"({} would limit nothing: give the user the permission "limited", or remove the key)",
+        key)));
+  }
+  return mistakes.status();
 }
 
 Status read_limits(const LimitKeys& keys, UserEntry& entry) {
-  if (!keys.is_limited) {
-    // Not an error, because earlier releases have accepted such a file.
-    if (keys.tables || keys.max_rows) {
-      entry.warnings.emplace_back(
-          "tables and max_rows do not limit this user, who lacks the permission \"limited\"");
-    }
-    if (keys.max_seconds) {
-      entry.warnings.emplace_back(
-          "max_seconds does not limit this user, who lacks the permission \"limited\"");
-    }
-    return {};
+  if (const std::string_view other = way_around_limits(entry); !other.empty()) {
+    return invalid(fmt::format(
+        "the permission limited cannot be combined with {}: move that to another user", other));
   }
-  if (runs_any_sql(entry)) {
-    return invalid("the permission limited cannot be combined with query, execute or all");
-  }
-  if (sees_history(entry)) return invalid("the permission limited cannot be combined with history");
-  if (!keys.unknown.empty()) {
-    return invalid("unknown key \"" + keys.unknown +
-                   "\": the keys are username or usernames, password, second_password, "
-                   "perms, tables, max_rows, max_seconds and tokens_issued_after");
-  }
-  if (!keys.repeated.empty()) return invalid("the key \"" + keys.repeated + "\" is repeated");
   if (!keys.tables) return invalid("the key \"tables\" is missing");
   Result<Bytes> limits = encode_limits(*keys.tables, keys.max_rows);
   if (!limits.ok()) return limits.error();
@@ -198,72 +203,151 @@ void warn_of_name(UserEntry& entry) {
   }
 }
 
+// The values of an entry that read_entry() interprets once it knows all keys.
+struct EntryKeys {
+  std::optional<std::string> user;
+  std::optional<std::string> pattern;
+  std::optional<dom::element> issued_after;
+  LimitKeys limits;
+};
+
+Status read_entry_key(std::string_view key, dom::element value, UserEntry& entry, EntryKeys& keys) {
+  const std::string name = to_lower(key);
+  if (name == "username") return read_text(name, value, keys.user);
+  if (name == "usernames") return read_text(name, value, keys.pattern);
+  if (name == "password") return read_text(name, value, entry.password);
+  if (name == "second_password") return read_text(name, value, entry.second_password);
+  if (name == "perms") return read_permissions(value, entry, keys.limits);
+  if (name == "tokens_issued_after") {
+    keys.issued_after = value;
+  } else if (name == "tables") {
+    keys.limits.tables = value;
+  } else if (name == "max_rows") {
+    keys.limits.max_rows = value;
+  } else if (name == "max_seconds") {
+    keys.limits.max_seconds = value;
+  } else {
+    return unknown_key(key, {"username", "usernames", "password", "second_password", "perms",
+                             "tables", "max_rows", "max_seconds", "tokens_issued_after"});
+  }
+  return {};
+}
+
+// A template's unset variable must not open the account.
+void drop_empty_passwords(UserEntry& entry) {
+  if (entry.second_password == "") {
+    entry.second_password.reset();
+    entry.warnings.emplace_back("second_password is empty, and is ignored");
+  }
+  if (entry.password == "" && entry.user != "*") {
+    entry.password.reset();
+    entry.withheld.emplace_back(
+        "the password is empty, so nobody can log in with it: set one, or remove the key if the "
+        "user has only tokens");
+  }
+}
+
 Result<UserEntry> read_entry(dom::element element) {
   dom::object object;
   if (element.get_object().get(object) != simdjson::SUCCESS) return invalid("is not an object");
   UserEntry entry;
-  LimitKeys limits;
-  std::optional<std::string> user;
-  std::optional<dom::element> pattern;
-  std::optional<dom::element> issued_after;
+  EntryKeys keys;
+  Mistakes mistakes;
   std::set<std::string> seen;
   for (const auto& [key, value] : object) {
-    const std::string name = to_lower(key);
-    if (!seen.insert(name).second) limits.repeated = name;
-    if (name == "username") {
-      RETURN_IF_ERROR(read_text(name, value, user));
-    } else if (name == "usernames") {
-      pattern = value;
-    } else if (name == "tokens_issued_after") {
-      issued_after = value;
-    } else if (name == "password") {
-      RETURN_IF_ERROR(read_text(name, value, entry.password));
-    } else if (name == "second_password") {
-      RETURN_IF_ERROR(read_text(name, value, entry.second_password));
-    } else if (name == "perms") {
-      RETURN_IF_ERROR(read_permissions(value, entry, limits));
-    } else if (name == "tables") {
-      limits.tables = value;
-    } else if (name == "max_rows") {
-      limits.max_rows = value;
-    } else if (name == "max_seconds") {
-      limits.max_seconds = value;
+    if (is_comment_key(key)) continue;
+    const bool is_new = seen.insert(to_lower(key)).second;
+    mistakes.add(is_new ? read_entry_key(key, value, entry, keys) : repeated_key(key));
+  }
+  entry.is_pattern = keys.pattern && !keys.user;
+  entry.user = keys.user.value_or(keys.pattern.value_or(""));
+  if (entry.is_pattern) {
+    mistakes.add("usernames \"" + entry.user + '"', check_pattern(entry, keys.limits));
+  } else if (entry.user.empty()) {
+    if (mistakes.empty()) mistakes.add(invalid("has no username"));
+    return mistakes.status();
+  } else if (keys.pattern) {
+    mistakes.add(invalid("has both username and usernames: remove one of the two"));
+  }
+  if (keys.issued_after) {
+    mistakes.add("tokens_issued_after of " + entry.user,
+                 read_tokens_issued_after(*keys.issued_after, entry));
+  }
+  mistakes.add(check_password("password", entry.password, entry.user));
+  mistakes.add(check_password("second_password", entry.second_password, entry.user));
+  if (keys.limits.is_limited) {
+    mistakes.add("limited user " + entry.user, read_limits(keys.limits, entry));
+  } else {
+    mistakes.add("user " + entry.user, check_has_no_limits(keys.limits));
+  }
+  RETURN_IF_ERROR(mistakes.status());
+  warn_of_name(entry);
+  drop_empty_passwords(entry);
+  return entry;
+}
+
+// Adds the entries of `list` to `entries`.
+Status read_entries(dom::array list, std::vector<UserEntry>& entries) {
+  Mistakes mistakes;
+  std::size_t number = entries.size();
+  for (const dom::element element : list) {
+    number++;
+    if (mistakes.texts().size() >= kMistakesMax) {
+      mistakes.add(invalid(fmt::format("the entries from {} on are not checked", number)));
+      break;
+    }
+    Result<UserEntry> entry = read_entry(element);
+    if (entry.ok()) {
+      entries.push_back(*std::move(entry));
     } else {
-      limits.unknown = key;
-      entry.warnings.push_back(describe_unknown_key(
-          key, {"username", "usernames", "password", "second_password", "perms", "tables",
-                "max_rows", "max_seconds", "tokens_issued_after"}));
+      mistakes.add(fmt::format("entry {}", number), entry.error());
     }
   }
-  entry.is_pattern = pattern && !user;
-  if (entry.is_pattern) RETURN_IF_ERROR(read_text("usernames", *pattern, user));
-  // Such an entry grants nothing, so it is a mistake that must not go unnoticed.
-  if (!user || (user->empty() && !entry.is_pattern)) return invalid("has no username");
-  entry.user = *std::move(user);
-  if (entry.is_pattern) {
-    RETURN_IF_ERROR(check_pattern(entry, limits).with_context("usernames \"" + entry.user + '"'));
-  } else if (pattern && limits.is_limited) {
-    return invalid("limited user " + entry.user + ": has both username and usernames");
-  } else if (pattern) {
-    // Not an error, because earlier releases have accepted such a file.
-    entry.warnings.emplace_back("usernames is ignored beside username");
+  return mistakes.status();
+}
+
+// A pattern cannot be shut out, because its date also revokes the tokens of users who have entries
+// of their own.
+Status shut_out(UserEntry& entry, const std::string& why) {
+  if (entry.is_pattern) return invalid(fmt::format(R"(usernames "{}": {})", entry.user, why));
+  entry = {.user = std::move(entry.user),
+           .password = {},
+           .permissions = {},
+           .withheld = {"this user is shut out, because " + why},
+           .is_shut_out = true};
+  return {};
+}
+
+// Nothing tells which of two entries its owner has meant.
+Status shut_out_repeated_names(std::vector<UserEntry>& entries) {
+  std::map<std::pair<std::string, bool>, std::size_t> first_places;
+  for (std::size_t at = 0; at < entries.size(); at++) {
+    const auto [first, is_new] =
+        first_places.try_emplace({entries[at].user, entries[at].is_pattern}, at);
+    if (is_new) continue;
+    const std::string why =
+        fmt::format("entries {} and {} have the same name: remove one", first->second + 1, at + 1);
+    RETURN_IF_ERROR(shut_out(entries[at], why));
+    RETURN_IF_ERROR(shut_out(entries[first->second], why));
+    entries[first->second].withheld.clear();  // the later entry tells of both
   }
-  if (issued_after) {
-    RETURN_IF_ERROR(read_tokens_issued_after(*issued_after, entry)
-                        .with_context("tokens_issued_after of " + entry.user));
+  return {};
+}
+
+// The text after the list may have been appended to restrict a user, so it cannot be ignored.
+Status shut_out_second_list(std::string_view rest, std::vector<UserEntry>& entries) {
+  if (trimmed(rest).empty()) return {};
+  dom::parser parser;
+  dom::array list;
+  if (parser.parse(rest.data(), rest.size()).get(list) != simdjson::SUCCESS) {
+    return invalid("text follows the list of users: remove it, or move it into the list");
   }
-  warn_of_name(entry);
-  RETURN_IF_ERROR(check_password("password", entry.password, entry.user));
-  RETURN_IF_ERROR(check_password("second_password", entry.second_password, entry.user));
-  RETURN_IF_ERROR(read_limits(limits, entry).with_context("limited user " + entry.user));
-  if (entry.second_password == "") {
-    entry.second_password.reset();  // a template's unset variable must not open the account
-    entry.warnings.emplace_back("second_password is empty, and is ignored");
+  const std::size_t first = entries.size();
+  RETURN_IF_ERROR(read_entries(list, entries));
+  for (std::size_t at = first; at < entries.size(); at++) {
+    RETURN_IF_ERROR(shut_out(entries[at], "its entry is in a second list: move it to the first"));
   }
-  if (entry.password == "" && entry.user != "*") {
-    entry.warnings.emplace_back("the password is empty, so anyone can log in as this user");
-  }
-  return entry;
+  return {};
 }
 
 // Such an entry shuts a user out if a pattern would let it in. Otherwise it is a mistake.
@@ -273,7 +357,7 @@ void warn_of_entries_without_permissions(std::vector<UserEntry>& entries) {
     if (entry.is_pattern) patterns.set(entry.prefix(), true);
   }
   for (UserEntry& entry : entries) {
-    if (entry.names_permissions) continue;
+    if (entry.names_permissions || entry.is_shut_out) continue;
     // With a date, the owner probably expects the permissions of the pattern.
     if (patterns.find(entry.user) == nullptr || entry.tokens_issued_after) {
       entry.warnings.emplace_back("this user has no permissions");
@@ -283,22 +367,16 @@ void warn_of_entries_without_permissions(std::vector<UserEntry>& entries) {
 
 // A limited user could leave out its password, and use what the user * may do.
 Status check_limits_hold(const std::vector<UserEntry>& entries) {
-  std::map<std::pair<std::string_view, bool>, const UserEntry*> users;
-  for (const UserEntry& entry : entries) users[{entry.user, entry.is_pattern}] = &entry;
-  const auto everybody = users.find({"*", false});
-  if (everybody == users.end()) return {};
-  for (const auto& [name, user] : users) {
-    if (user->limits.empty()) continue;
-    if (!runs_any_sql(*everybody->second)) {
-      if (!sees_history(*everybody->second)) return {};
-      return invalid("the limits of " + user->user +
-                     " would not hold, because the user * has history");
-    }
-    return invalid("the limits of " + user->user +
-                   " would not hold, because the user * has query, execute or all: make it "
-                   "limited, too");
-  }
-  return {};
+  const auto everybody = std::ranges::find(entries, "*", &UserEntry::user);
+  const auto limited =
+      std::ranges::find_if(entries, [](const UserEntry& each) { return !each.limits.empty(); });
+  if (everybody == entries.end() || limited == entries.end()) return {};
+  const std::string_view other = way_around_limits(*everybody);
+  if (other.empty()) return {};
+  return invalid(fmt::format(
+      "the limits of {} would not hold, because the user * has {}: move that to a user with a "
+      "password",
+      limited->user, other));
 }
 
 }  // namespace
@@ -322,22 +400,11 @@ Result<std::vector<UserEntry>> parse_credentials_file(std::string_view text,
     if (warnings != nullptr) warnings->emplace_back("{} is no list, so there are no users");
     return std::vector<UserEntry>();
   }
-  if (warnings != nullptr && !trimmed(text.substr(list.size())).empty()) {
-    warnings->emplace_back("the text after the list of users is ignored");
-  }
 
   std::vector<UserEntry> entries;
-  std::set<std::pair<std::string, bool>> names;
-  for (const dom::element element : elements) {
-    Result<UserEntry> entry = read_entry(element);
-    if (!entry.ok()) {
-      return entry.error().with_context("entry " + std::to_string(entries.size() + 1));
-    }
-    if (!names.emplace(entry->user, entry->is_pattern).second) {
-      entry->warnings.emplace_back("this name is repeated, and only its last entry counts");
-    }
-    entries.push_back(*std::move(entry));
-  }
+  RETURN_IF_ERROR(read_entries(elements, entries));
+  RETURN_IF_ERROR(shut_out_second_list(text.substr(list.size()), entries));
+  RETURN_IF_ERROR(shut_out_repeated_names(entries));
   RETURN_IF_ERROR(check_limits_hold(entries));
   warn_of_entries_without_permissions(entries);
   return entries;

@@ -13,6 +13,7 @@
 #include "common/base/flags.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
+#include "common/json/mistakes.h"
 #include "common/net/header_fields.h"
 #include "common/net/host_port.h"
 
@@ -44,21 +45,28 @@ Status decode_pem(std::string_view name, std::string& text) {
 }
 
 Status read_tls(const ConfigObject& object, ConsulConfig::Tls& tls) {
+  Mistakes mistakes;
   bool skip_verify = false;
-  RETURN_IF_ERROR(object.read("address", tls.server_name));
-  RETURN_IF_ERROR(object.read("ca_file", tls.ca_file));
-  RETURN_IF_ERROR(object.read("ca_path", tls.ca_path));
-  RETURN_IF_ERROR(object.read("ca_pem", tls.ca_pem));
-  RETURN_IF_ERROR(object.read("cert_file", tls.cert_file));
-  RETURN_IF_ERROR(object.read("cert_pem", tls.cert_pem));
-  RETURN_IF_ERROR(object.read("key_file", tls.key_file));
-  RETURN_IF_ERROR(object.read("key_pem", tls.key_pem));
-  RETURN_IF_ERROR(object.read("insecure_skip_verify", skip_verify));
-  RETURN_IF_ERROR(decode_pem("ca_pem", tls.ca_pem));
-  RETURN_IF_ERROR(decode_pem("cert_pem", tls.cert_pem));
-  RETURN_IF_ERROR(decode_pem("key_pem", tls.key_pem));
+  mistakes.add(object.read("address", tls.server_name));
+  mistakes.add(object.read("ca_file", tls.ca_file));
+  mistakes.add(object.read("ca_path", tls.ca_path));
+  mistakes.add(object.read("ca_pem", tls.ca_pem));
+  mistakes.add(object.read("cert_file", tls.cert_file));
+  mistakes.add(object.read("cert_pem", tls.cert_pem));
+  mistakes.add(object.read("key_file", tls.key_file));
+  mistakes.add(object.read("key_pem", tls.key_pem));
+  mistakes.add(object.read("insecure_skip_verify", skip_verify));
+  mistakes.add(decode_pem("ca_pem", tls.ca_pem));
+  mistakes.add(decode_pem("cert_pem", tls.cert_pem));
+  mistakes.add(decode_pem("key_pem", tls.key_pem));
+  // Templates leave the unused ones of these keys empty. Without any, all public CAs are trusted.
+  if (mistakes.empty() && tls.ca_file.empty() && tls.ca_path.empty() && tls.ca_pem.empty()) {
+    mistakes.add(object.read_protection("ca_file", tls.ca_file));
+    mistakes.add(object.read_protection("ca_path", tls.ca_path));
+    mistakes.add(object.read_protection("ca_pem", tls.ca_pem));
+  }
   tls.verify_server = !skip_verify;
-  return {};
+  return mistakes.status();
 }
 
 Status fill_tls(const Environment& environment, ConsulConfig::Tls& tls) {
@@ -194,18 +202,19 @@ Result<ConsulConfig> ConsulConfig::parse(BytesView json, const Environment& envi
   std::string address;
   std::string scheme;
   std::string token_file;
-  RETURN_IF_ERROR(object->read("address", address));
-  RETURN_IF_ERROR(object->read("scheme", scheme));
-  RETURN_IF_ERROR(object->read("datacenter", config.datacenter));
-  RETURN_IF_ERROR(object->read("namespace", config.name_space));
-  RETURN_IF_ERROR(object->read("partition", config.partition));
-  RETURN_IF_ERROR(object->read("token", config.token));
-  RETURN_IF_ERROR(object->read("token_file", token_file));
-  RETURN_IF_ERROR(login->read("username", config.username));
-  RETURN_IF_ERROR(login->read("password", config.password));
-  if (const Status status = read_tls(*tls, config.tls); !status.ok()) {
-    return status.with_context("tls_config");
-  }
+  Mistakes mistakes;
+  mistakes.add(object->read("address", address));
+  mistakes.add(object->read_protection("scheme", scheme));
+  mistakes.add(object->read("datacenter", config.datacenter));
+  mistakes.add(object->read("namespace", config.name_space));
+  mistakes.add(object->read("partition", config.partition));
+  mistakes.add(object->read("token", config.token));
+  mistakes.add(object->read("token_file", token_file));
+  mistakes.add(login->read("username", config.username));
+  mistakes.add(login->read("password", config.password));
+  mistakes.add("tls_config", read_tls(*tls, config.tls));
+  mistakes.add(object->check_keys());
+  RETURN_IF_ERROR(mistakes.status());
 
   if (starts_ignoring_case(address, "http")) {
     return invalid("address should not contain HTTP or HTTPS");
@@ -224,10 +233,15 @@ Result<ConsulConfig> ConsulConfig::parse(BytesView json, const Environment& envi
   fill(config.partition, environment, "CONSUL_PARTITION");
   RETURN_IF_ERROR(fill_token(std::move(token_file), environment, files, config.token));
   fill_login(environment, config);
+  const bool names_certificates = tls->has("ca_file") || tls->has("ca_path") ||
+                                  tls->has("ca_pem") || tls->has("cert_file") ||
+                                  tls->has("cert_pem");
   if (const Status status = fill_tls(environment, config.tls); !status.ok()) {
     return status.with_context("tls_config");
   }
-  object->warn_of_unknown_keys("-disco-config");
+  if (names_certificates && !config.use_tls && !object->has("scheme")) {
+    return invalid(R"(tls_config has no effect without TLS: set scheme to "https")");
+  }
   return config;
 }
 

@@ -6,6 +6,7 @@
 
 #include "cluster/discovery/address_lookup.h"
 #include "common/base/check.h"
+#include "common/json/mistakes.h"
 #include "common/net/host_port.h"
 
 namespace rqlite::discovery {
@@ -99,15 +100,17 @@ Result<DnsConfig> DnsConfig::parse(BytesView json, std::uint16_t default_port) {
   const Result<ConfigObject> object = ConfigObject::parse(json);
   if (!object.ok()) return object.error();
   DnsConfig config;
+  Mistakes mistakes;
   std::int64_t port = default_port;
-  RETURN_IF_ERROR(object->read("name", config.name));
-  RETURN_IF_ERROR(object->read("port", port));
-  RETURN_IF_ERROR(check_name("name", config.name));
+  mistakes.add(object->read("name", config.name));
+  mistakes.add(object->read("port", port));
+  mistakes.add(check_name("name", config.name));
   if (port < 1 || port > UINT16_MAX) {
-    return Status(Code::kInvalid, "port " + std::to_string(port) + " is not from 1 to 65535");
+    mistakes.add(invalid("port " + std::to_string(port) + " is not from 1 to 65535"));
   }
   config.port = static_cast<std::uint16_t>(port);
-  object->warn_of_unknown_keys("-disco-config");
+  mistakes.add(object->check_keys());
+  RETURN_IF_ERROR(mistakes.status());
   return config;
 }
 
@@ -115,11 +118,13 @@ Result<SrvConfig> SrvConfig::parse(BytesView json) {
   const Result<ConfigObject> object = ConfigObject::parse(json);
   if (!object.ok()) return object.error();
   SrvConfig config;
-  RETURN_IF_ERROR(object->read("name", config.name));
-  RETURN_IF_ERROR(object->read("service", config.service));
-  RETURN_IF_ERROR(check_name("name", config.name));
-  RETURN_IF_ERROR(check_name("service", config.service));
-  object->warn_of_unknown_keys("-disco-config");
+  Mistakes mistakes;
+  mistakes.add(object->read("name", config.name));
+  mistakes.add(object->read("service", config.service));
+  mistakes.add(check_name("name", config.name));
+  mistakes.add(check_name("service", config.service));
+  mistakes.add(object->check_keys());
+  RETURN_IF_ERROR(mistakes.status());
   return config;
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/discovery/config.h"
 #include "common/base/base64.h"
 #include "common/base/json_text.h"
+#include "common/json/mistakes.h"
 #include "common/net/header_fields.h"
 #include "common/net/host_port.h"
 
@@ -30,22 +31,23 @@ Result<EtcdConfig::Endpoint> parse_endpoint(const std::string& text) {
 
 // Each option must have the type that etcd's own client expects.
 Status read_those_without_effect(const ConfigObject& object, std::vector<std::string>& given) {
+  Mistakes mistakes;
   for (const char* name :
        {"auto-sync-interval", "dial-keep-alive-time", "dial-keep-alive-timeout",
         "max-unary-retries", "backoff-wait-between", "MaxCallSendMsgSize", "MaxCallRecvMsgSize"}) {
     std::int64_t value = 0;
-    RETURN_IF_ERROR(object.read(name, value));
+    mistakes.add(object.read(name, value));
     if (value != 0) given.emplace_back(name);
   }
   for (const char* name : {"reject-old-cluster", "permit-without-stream"}) {
     bool value = false;
-    RETURN_IF_ERROR(object.read(name, value));
+    mistakes.add(object.read(name, value));
     if (value) given.emplace_back(name);
   }
   double jitter = 0;
-  RETURN_IF_ERROR(object.read("backoff-jitter-fraction", jitter));
+  mistakes.add(object.read("backoff-jitter-fraction", jitter));
   if (jitter != 0) given.emplace_back("backoff-jitter-fraction");
-  return {};
+  return mistakes.status();
 }
 
 }  // namespace
@@ -54,30 +56,31 @@ Result<EtcdConfig> EtcdConfig::parse(BytesView json) {
   const Result<ConfigObject> object = ConfigObject::parse(json);
   if (!object.ok()) return object.error();
   EtcdConfig config;
+  Mistakes mistakes;
   std::vector<std::string> endpoints{"localhost:2379"};
   std::int64_t dial_timeout_ns = 0;
-  RETURN_IF_ERROR(object->read("endpoints", endpoints));
-  RETURN_IF_ERROR(object->read("dial-timeout", dial_timeout_ns));
-  RETURN_IF_ERROR(object->read("username", config.username));
-  RETURN_IF_ERROR(object->read("password", config.password));
-  RETURN_IF_ERROR(object->read("token", config.token));
-  RETURN_IF_ERROR(read_those_without_effect(*object, config.without_effect));
+  mistakes.add(object->read("endpoints", endpoints));
+  mistakes.add(object->read("dial-timeout", dial_timeout_ns));
+  mistakes.add(object->read("username", config.username));
+  mistakes.add(object->read("password", config.password));
+  mistakes.add(object->read("token", config.token));
+  mistakes.add(read_those_without_effect(*object, config.without_effect));
 
-  if (endpoints.empty()) return invalid("endpoints is empty");
+  if (endpoints.empty()) mistakes.add(invalid("endpoints is empty"));
   config.endpoints.clear();
   for (const std::string& text : endpoints) {
     Result<Endpoint> endpoint = parse_endpoint(text);
-    if (!endpoint.ok()) return endpoint.error();
-    config.endpoints.push_back(*std::move(endpoint));
+    if (mistakes.add(endpoint.status())) config.endpoints.push_back(*std::move(endpoint));
   }
-  if (dial_timeout_ns < 0) return invalid("dial-timeout is negative");
+  if (dial_timeout_ns < 0) mistakes.add(invalid("dial-timeout is negative"));
   if (dial_timeout_ns > 0) config.dial_timeout = Nanos(dial_timeout_ns);
   if (config.username.empty() != config.password.empty()) {
-    return invalid(config.username.empty() ? "password without username"
-                                           : "username without password");
+    mistakes.add(invalid(config.username.empty() ? "password without username"
+                                                 : "username without password"));
   }
-  if (!net::is_field_value(config.token)) return invalid("token is no token");
-  object->warn_of_unknown_keys("-disco-config");
+  if (!net::is_field_value(config.token)) mistakes.add(invalid("token is no token"));
+  mistakes.add(object->check_keys());
+  RETURN_IF_ERROR(mistakes.status());
   return config;
 }
 

@@ -7,7 +7,6 @@
 #include <set>
 #include <string>
 
-#include "common/base/log.h"
 #include "common/json/json.h"
 #include "common/json/unknown_key.h"
 
@@ -50,7 +49,7 @@ Status read(const dom::element& element, replica::RecoveredPeer& peer) {
   const std::vector<std::string> known{"id", "address", "non_voter"};
   for (const dom::key_value_pair member : object) {
     if (std::ranges::find(known, member.key) != known.end()) continue;
-    warn("store", "peers.json: {}", describe_unknown_key(member.key, known));
+    if (!is_comment_key(member.key)) return unknown_key(member.key, known);
   }
   peer = {std::string(node_id), std::string(address), !non_voter};
   return {};

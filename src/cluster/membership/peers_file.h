@@ -8,8 +8,8 @@
 
 namespace rqlite::membership {
 
-// Reads a peers.json: an array of objects with "id", "address" and, optionally, "non_voter"; other
-// members are ignored. kInvalid, with the text that users know, if these nodes cannot form a
+// Reads a peers.json: an array of objects with "id", "address" and, optionally, "non_voter".
+// kInvalid if it has another key, or, with the text that users know, if these nodes cannot form a
 // cluster.
 Result<std::vector<replica::RecoveredPeer>> parse_peers_file(BytesView json);
 

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 
-#include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/json/json.h"
+#include "common/json/mistakes.h"
 #include "common/json/unknown_key.h"
 
 namespace rqlite {
@@ -153,6 +154,12 @@ Status ConfigObject::read(std::string_view name, std::vector<std::string>& to) c
   return {};
 }
 
+Status ConfigObject::read_protection(std::string_view name, std::string& to) const {
+  RETURN_IF_ERROR(read(name, to));
+  if (!to.empty() || !has(name)) return {};
+  return invalid(std::string(name) + " is empty: give it a value, or remove the key");
+}
+
 Result<ConfigObject> ConfigObject::object(std::string_view name) const {
   const std::optional<dom::element> member = find(name);
   if (!member) return ConfigObject();
@@ -168,26 +175,23 @@ void ConfigObject::allow(std::initializer_list<std::string_view> names) const {
   for (const std::string_view name : names) (void)find(name);
 }
 
-std::vector<std::string> ConfigObject::unknown_keys() const {
-  std::vector<std::string> unknown;
-  if (!object_) return unknown;
+Status ConfigObject::check_keys() const {
+  if (!object_) return {};
+  Mistakes mistakes;
+  std::set<std::string> seen;
   for (const dom::key_value_pair member : *object_) {
+    if (is_comment_key(member.key)) continue;
     const bool is_known = std::ranges::any_of(asked_->names, [&](const std::string& name) {
       return equal_ignoring_case(member.key, name);
     });
-    if (!is_known) unknown.emplace_back(member.key);
+    if (!seen.insert(to_lower(member.key)).second) {
+      mistakes.add(repeated_key(member.key));
+    } else if (!is_known && !member.value.is_null()) {
+      mistakes.add(unknown_key(member.key, asked_->names));
+    }
   }
-  return unknown;
-}
-
-void ConfigObject::warn_of_unknown_keys(std::string_view source) const {
-  if (!object_) return;
-  for (const std::string& key : unknown_keys()) {
-    warn("rqlited", "{}: {}", source, describe_unknown_key(key, asked_->names));
-  }
-  for (const auto& [name, nested] : asked_->objects) {
-    nested.warn_of_unknown_keys(fmt::format("{}, in {}", source, name));
-  }
+  for (const auto& [name, nested] : asked_->objects) mistakes.add(name, nested.check_keys());
+  return mistakes.status();
 }
 
 Result<std::vector<ConfigObject>> ConfigObject::objects(std::string_view name) const {

@@ -28,9 +28,8 @@ Environment process_environment();
 // A `$` before anything else, or at the end, stays; there is no way to write one before a name.
 std::string expand_environment(std::string_view text, const Environment& environment);
 
-// A JSON object with settings. Names match in any case, the last of equal names counts, null counts
-// as absent, and unknown members are ignored. Not thread-safe: it notes which names it is asked
-// for.
+// A JSON object with settings. Names match in any case, the last of equal names counts, and null
+// counts as absent. Not thread-safe: it notes which names it is asked for.
 class ConfigObject {
  public:
   // Empty text and null are objects without members.
@@ -42,6 +41,9 @@ class ConfigObject {
   Status read(std::string_view name, std::int64_t& to) const;
   Status read(std::string_view name, double& to) const;
   Status read(std::string_view name, std::vector<std::string>& to) const;
+  // Reads a setting whose absence turns a protection off. Fails if it is empty, which is what a
+  // template makes of an unset variable.
+  Status read_protection(std::string_view name, std::string& to) const;
 
   // Whether the member exists.
   [[nodiscard]] bool has(std::string_view name) const { return find(name).has_value(); }
@@ -53,11 +55,9 @@ class ConfigObject {
 
   // Makes these names known without reading them.
   void allow(std::initializer_list<std::string_view> names) const;
-  // The names of the members that nobody has asked for.
-  [[nodiscard]] std::vector<std::string> unknown_keys() const;
-  // Logs a warning for each member that nobody has asked for, also in the objects that object() has
-  // returned. Call it after all settings are read. `source` names the file for the operator.
-  void warn_of_unknown_keys(std::string_view source) const;
+  // Fails with a line for each member that is repeated, or that nobody has asked for and is no
+  // comment, also in the objects that object() has returned. Call it after all settings are read.
+  Status check_keys() const;
 
  private:
   // What the reader has asked an object for.

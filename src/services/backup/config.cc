@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
-#include <functional>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -11,7 +11,9 @@
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/json/config.h"
+#include "common/json/mistakes.h"
 #include "services/backup/aws_settings.h"
+#include "services/backup/google_token.h"
 #include "services/backup/object_names.h"
 
 namespace rqlite::backup {
@@ -29,20 +31,22 @@ Status read_duration(const ConfigObject& from, std::string_view name,
   if (!from.has(name)) return {};
   std::string text;
   double number = 0;
+  std::optional<Nanos> duration;
   if (from.read(name, text).ok()) {
-    const auto duration = parse_duration(text);
-    if (!duration) return invalid("time: invalid duration \"" + text + "\"");
-    to = *duration;
+    duration = parse_duration(text);
   } else if (from.read(name, number).ok() && std::abs(number) < 9e18) {
-    to = std::chrono::nanoseconds(static_cast<std::int64_t>(number));
-  } else {
-    return invalid("invalid duration");
+    duration = Nanos(static_cast<std::int64_t>(number));
   }
-  return to <= std::chrono::nanoseconds::zero() ? invalid("invalid interval") : Status();
+  if (!duration || *duration <= Nanos::zero()) {
+    return invalid(fmt::format(R"(invalid {}: must be a positive duration such as "5m")", name));
+  }
+  to = *duration;
+  return {};
 }
 
-Status require(const std::string& value, std::string_view name) {
-  return value.empty() ? invalid(std::string(name) + " is missing") : Status();
+Status read_required(const ConfigObject& from, std::string_view name, std::string& to) {
+  RETURN_IF_ERROR(from.read(name, to));
+  return to.empty() ? invalid(std::string(name) + " is missing") : Status();
 }
 
 std::string as_url(std::string endpoint) {
@@ -50,16 +54,6 @@ std::string as_url(std::string endpoint) {
     endpoint.insert(0, "https://");
   while (endpoint.ends_with('/')) endpoint.pop_back();
   return endpoint;
-}
-
-// Earlier releases have started with any value of these keys, so an invalid one is only ignored.
-std::string read_encryption_key(const ConfigObject& sub, std::string_view name,
-                                std::string_view rule,
-                                const std::function<bool(std::string_view)>& is_valid) {
-  std::string value;
-  if (sub.read(name, value).ok() && (value.empty() || is_valid(value))) return value;
-  warn("rqlited", "backups ignore {}, which {}", name, rule);
-  return {};
 }
 
 bool is_kms_key_name(std::string_view name) {
@@ -70,67 +64,59 @@ bool is_kms_key_name(std::string_view name) {
   return name.empty();
 }
 
-Result<Place> parse_s3(const ConfigObject& sub) {
-  S3Config s3;
-  RETURN_IF_ERROR(sub.read("region", s3.region));
-  RETURN_IF_ERROR(sub.read("bucket", s3.bucket));
-  RETURN_IF_ERROR(sub.read("path", s3.path));
-  RETURN_IF_ERROR(sub.read("access_key_id", s3.access_key_id));
-  RETURN_IF_ERROR(sub.read("secret_access_key", s3.secret_access_key));
-  RETURN_IF_ERROR(sub.read("endpoint", s3.endpoint));
-  RETURN_IF_ERROR(sub.read("force_path_style", s3.force_path_style));
-  RETURN_IF_ERROR(require(s3.bucket, "bucket"));
-  RETURN_IF_ERROR(require(s3.path, "path"));
-  if (s3.access_key_id.empty() != s3.secret_access_key.empty()) {
-    warn("rqlited",
-         "only one of access_key_id and secret_access_key is set, so backups use the credentials "
-         "of the AWS tools instead");
+Status read_s3_encryption(const ConfigObject& sub, S3Config& s3) {
+  Mistakes mistakes;
+  mistakes.add(sub.read_protection("server_side_encryption", s3.encryption));
+  mistakes.add(sub.read_protection("sse_kms_key_id", s3.kms_key_id));
+  const bool uses_kms = s3.encryption == "aws:kms" || s3.encryption == "aws:kms:dsse";
+  if (!s3.encryption.empty() && s3.encryption != "AES256" && !uses_kms) {
+    mistakes.add(invalid("server_side_encryption must be AES256, aws:kms or aws:kms:dsse"));
+  } else if (!s3.kms_key_id.empty() && !uses_kms) {
+    mistakes.add(invalid("sse_kms_key_id requires server_side_encryption aws:kms or aws:kms:dsse"));
   }
-  s3.endpoint = as_url(s3.endpoint);
-  s3.encryption =
-      read_encryption_key(sub, "server_side_encryption", "must be AES256, aws:kms or aws:kms:dsse",
-                          [](std::string_view kind) {
-                            return kind == "AES256" || kind == "aws:kms" || kind == "aws:kms:dsse";
-                          });
-  s3.kms_key_id = read_encryption_key(
-      sub, "sse_kms_key_id",
-      "must be one line, with server_side_encryption aws:kms or aws:kms:dsse",
-      [&](std::string_view id) {
-        return s3.encryption.starts_with("aws:kms") && std::ranges::none_of(id, is_ascii_control);
-      });
-  return Place(std::move(s3));
+  if (std::ranges::any_of(s3.kms_key_id, is_ascii_control)) {
+    mistakes.add(invalid("sse_kms_key_id must be one line"));
+  }
+  return mistakes.status();
 }
 
-Result<Place> parse_gcs(const ConfigObject& sub) {
+S3Config read_s3(const ConfigObject& sub, Mistakes& mistakes) {
+  S3Config s3;
+  mistakes.add(sub.read("region", s3.region));
+  mistakes.add(read_required(sub, "bucket", s3.bucket));
+  mistakes.add(read_required(sub, "path", s3.path));
+  mistakes.add(sub.read("access_key_id", s3.access_key_id));
+  mistakes.add(sub.read("secret_access_key", s3.secret_access_key));
+  mistakes.add(sub.read("endpoint", s3.endpoint));
+  mistakes.add(sub.read("force_path_style", s3.force_path_style));
+  mistakes.add(read_s3_encryption(sub, s3));
+  if (s3.access_key_id.empty() != s3.secret_access_key.empty()) {
+    mistakes.add(
+        invalid("either both access_key_id and secret_access_key must be set, or neither"));
+  }
+  s3.endpoint = as_url(s3.endpoint);
+  return s3;
+}
+
+GcsConfig read_gcs(const ConfigObject& sub, Mistakes& mistakes) {
   GcsConfig gcs;
   std::string endpoint;
-  RETURN_IF_ERROR(sub.read("bucket", gcs.bucket));
-  RETURN_IF_ERROR(sub.read("name", gcs.name));
-  RETURN_IF_ERROR(sub.read("credentials_path", gcs.credentials_path));
-  RETURN_IF_ERROR(sub.read("endpoint", endpoint));
-  RETURN_IF_ERROR(require(gcs.bucket, "bucket"));
-  RETURN_IF_ERROR(require(gcs.name, "name"));
-  RETURN_IF_ERROR(require(gcs.credentials_path, "credentials_path"));
-  gcs.kms_key_name = read_encryption_key(sub, "kms_key_name",
-                                         "must be projects/P/locations/L/keyRings/R/cryptoKeys/K",
-                                         is_kms_key_name);
+  mistakes.add(read_required(sub, "bucket", gcs.bucket));
+  mistakes.add(read_required(sub, "name", gcs.name));
+  mistakes.add(read_required(sub, "credentials_path", gcs.credentials_path));
+  mistakes.add(sub.read("endpoint", endpoint));
+  mistakes.add(sub.read_protection("kms_key_name", gcs.kms_key_name));
+  if (!gcs.kms_key_name.empty() && !is_kms_key_name(gcs.kms_key_name)) {
+    mistakes.add(invalid("kms_key_name must be projects/P/locations/L/keyRings/R/cryptoKeys/K"));
+  }
   sub.allow({"project_id"});  // of rqlite; no request needs it
   while (endpoint.ends_with('/')) endpoint.pop_back();
   if (!endpoint.empty()) gcs.endpoint = std::move(endpoint);
-  return Place(std::move(gcs));
+  return gcs;
 }
 
-Result<Place> parse_directory(const ConfigObject& sub) {
-  DirectoryConfig directory;
-  RETURN_IF_ERROR(sub.read("dir", directory.dir));
-  RETURN_IF_ERROR(sub.read("name", directory.name));
-  if (!directory.dir.starts_with('/')) {
-    return invalid("directory path must be absolute: " + directory.dir);
-  }
-  while (directory.dir.size() > 1 && directory.dir.ends_with('/')) directory.dir.pop_back();
-  const std::string& name = directory.name;
-  if (name.empty() || name == "." || name.find('/') != std::string::npos ||
-      name.find("..") != std::string::npos) {
+Status check_file_name(const std::string& name) {
+  if (name == "." || name.find('/') != std::string::npos || name.find("..") != std::string::npos) {
     return invalid("invalid file parameter: " + name +
                    " (must be a simple filename without path separators)");
   }
@@ -138,37 +124,45 @@ Result<Place> parse_directory(const ConfigObject& sub) {
     return invalid("invalid file parameter: " + name +
                    " (the file with this name describes the last backup)");
   }
-  return Place(std::move(directory));
+  return {};
 }
 
-// What both files have in common.
-struct Envelope {
-  ConfigObject object;
-  std::string type;
-  ConfigObject sub;
-};
+DirectoryConfig read_directory(const ConfigObject& sub, Mistakes& mistakes) {
+  DirectoryConfig directory;
+  if (mistakes.add(read_required(sub, "dir", directory.dir)) && !directory.dir.starts_with('/')) {
+    mistakes.add("dir", invalid("directory path must be absolute: " + directory.dir));
+  }
+  while (directory.dir.size() > 1 && directory.dir.ends_with('/')) directory.dir.pop_back();
+  mistakes.add(read_required(sub, "name", directory.name));
+  mistakes.add("name", check_file_name(directory.name));
+  return directory;
+}
 
-Result<Envelope> parse_envelope(BytesView json, std::string_view duration,
-                                std::chrono::nanoseconds& to) {
-  Result<ConfigObject> object = ConfigObject::parse(json);
-  if (!object.ok()) return object.error();
-  std::string type;
+// Reads the keys that both files have in common.
+Status read_place(const ConfigObject& from, Place& to) {
+  Mistakes mistakes;
   std::int64_t version = 0;
-  RETURN_IF_ERROR(object->read("type", type));
-  RETURN_IF_ERROR(object->read("version", version));
-  if (version > kVersionMax) return invalid("invalid version");
-  RETURN_IF_ERROR(read_duration(*object, duration, to));
-  if (type != "s3" && type != "gcs" && type != "file") return invalid("unsupported storage type");
-  if (!object->has("sub")) return invalid("unexpected end of JSON input");
-  Result<ConfigObject> sub = object->object("sub");
-  if (!sub.ok()) return sub.error();
-  return Envelope{std::move(*object), std::move(type), std::move(*sub)};
-}
-
-Result<Place> parse_place(const Envelope& envelope) {
-  if (envelope.type == "s3") return parse_s3(envelope.sub);
-  if (envelope.type == "gcs") return parse_gcs(envelope.sub);
-  return parse_directory(envelope.sub);
+  if (!from.read("version", version).ok() || version > kVersionMax) {
+    mistakes.add(invalid("invalid version: must be 1"));
+  }
+  const bool has_sub = from.has("sub");
+  if (!has_sub) mistakes.add(invalid("sub is missing"));
+  std::string type;
+  if (!from.read("type", type).ok() || (type != "s3" && type != "gcs" && type != "file")) {
+    // Without a type, the keys of `sub` cannot be checked.
+    mistakes.add(invalid("unsupported storage type: type must be s3, gcs or file"));
+    return mistakes.status();
+  }
+  const Result<ConfigObject> sub = from.object("sub");
+  if (!has_sub || !mistakes.add(sub.status())) return mistakes.status();
+  if (type == "s3") {
+    to = read_s3(*sub, mistakes);
+  } else if (type == "gcs") {
+    to = read_gcs(*sub, mistakes);
+  } else {
+    to = read_directory(*sub, mistakes);
+  }
+  return mistakes.status();
 }
 
 struct TextOfPlace {
@@ -212,6 +206,7 @@ Result<Keep> read_keep(const ConfigObject& from) {
     return invalid(R"(keep must be a number, or tiers such as {"hourly": 48, "daily": 30})");
   }
   Keep keep;
+  Mistakes mistakes;
   for (const auto& [name, count] : {std::pair{"last", &keep.last},
                                     {"hourly", &keep.hourly},
                                     {"daily", &keep.daily},
@@ -219,15 +214,11 @@ Result<Keep> read_keep(const ConfigObject& from) {
                                     {"monthly", &keep.monthly},
                                     {"yearly", &keep.yearly}}) {
     std::int64_t number = 0;
-    RETURN_IF_ERROR(tiers->read(name, number).with_context("keep"));
-    if (number < 0) return invalid("keep: " + std::string(name) + " must not be negative");
+    mistakes.add("keep", tiers->read(name, number));
+    if (number < 0) mistakes.add("keep", invalid(std::string(name) + " must not be negative"));
     *count = static_cast<std::uint64_t>(number);
   }
-  // A misspelt tier would delete the backups that it was meant to keep.
-  if (const std::vector<std::string> unknown = tiers->unknown_keys(); !unknown.empty()) {
-    return invalid("keep has the unknown tier \"" + unknown.front() +
-                   "\": the tiers are last, hourly, daily, weekly, monthly and yearly");
-  }
+  RETURN_IF_ERROR(mistakes.status());
   if (!keep.is_set()) return invalid("keep must have a tier that is greater than 0");
   return keep;
 }
@@ -241,54 +232,67 @@ std::chrono::milliseconds fraction_in(const std::string& time) {
   return std::chrono::milliseconds(to_number(digits).value_or(0));
 }
 
-Result<RestoreConfig> parse_restore(BytesView json, bool is_offline) {
-  RestoreConfig config;
-  const Result<Envelope> envelope = parse_envelope(json, "timeout", config.timeout);
-  if (!envelope.ok()) return envelope.error();
+Status read_restore_time(const ConfigObject& from, std::optional<WallTime>& to) {
+  if (!from.has("time")) return {};
   std::string time;
-  RETURN_IF_ERROR(envelope->object.read("continue_on_failure", config.continue_on_failure));
-  RETURN_IF_ERROR(envelope->object.read("continue_if_missing", config.continue_if_missing));
-  RETURN_IF_ERROR(envelope->object.read("timestamp", config.timestamp));
-  RETURN_IF_ERROR(envelope->object.read("inexact", config.inexact));
-  RETURN_IF_ERROR(envelope->object.read("time", time));
+  RETURN_IF_ERROR(from.read("time", time));
   if (time == "latest") {
-    config.time = WallTime::max();
-  } else if (envelope->object.has("time")) {
-    config.time = parse_time(time);
-    if (!config.time) {
-      return invalid("invalid time \"" + time +
-                     "\": must be \"latest\" or a time in UTC such as 2026-07-05T12:00:00Z");
-    }
-    *config.time += fraction_in(time);
+    to = WallTime::max();
+    return {};
   }
-  const Result<Nanos> history = read_history(envelope->object);
+  to = parse_time(time);
+  if (!to) {
+    return invalid("invalid time \"" + time +
+                   "\": must be \"latest\" or a time in UTC such as 2026-07-05T12:00:00Z");
+  }
+  *to += fraction_in(time);
+  return {};
+}
+
+// Precondition: `timestamp` and `prune_predecessors` are read.
+Status read_retention(const ConfigObject& object, BackupConfig& config) {
+  const Result<Keep> keep = read_keep(object);
+  if (!keep.ok()) return keep.error();
+  config.keep = *keep;
+  config.has_daily_copies = !config.timestamp && !keep->is_set();
+  // Without time stamps, only the backup itself can be kept, which turns the daily copies off.
+  if (!config.timestamp && config.keep == Keep{.last = 1}) config.keep = {};
+  if (config.keep.is_set() && !config.timestamp) return invalid("keep requires timestamp");
+  if (config.prune_predecessors && !config.keep.is_set())
+    return invalid("prune_predecessors requires keep");
+  return {};
+}
+
+// Precondition: the keys that `history` requires or excludes are read.
+Status read_archive(const ConfigObject& object, BackupConfig& config) {
+  const Result<Nanos> history = read_history(object);
   if (!history.ok()) return history.error();
-  if (*history > Nanos::zero()) {
-    if (!config.timestamp && !config.time) return invalid("history requires timestamp or time");
-    config.history = RestoreConfig::History::kOn;
-  } else if (envelope->object.has("history")) {
-    config.history = RestoreConfig::History::kOff;
+  config.history = *history;
+  if (config.history > Nanos::zero()) {
+    if (!config.timestamp) return invalid("history requires timestamp");
+    if (config.vacuum) return invalid("history cannot be combined with vacuum");
+    if (!config.backup_at_stop) return invalid("history requires backup_at_stop");
   }
-  Result<Place> place = parse_place(*envelope);
-  if (!place.ok()) return place.error();
-  config.place = std::move(*place);
-  // The file may serve -auto-backup, too.
-  envelope->object.allow({"interval", "no_compress", "vacuum", "keep", "prune_predecessors",
-                          "replaces", "verify", "stop_timeout", "backup_at_stop", "handover"});
-  envelope->object.warn_of_unknown_keys(is_offline ? "-auto-backup" : "-auto-restore");
-  return config;
+  if (config.handover == true && !config.backup_at_stop) {
+    return invalid("handover requires backup_at_stop");
+  }
+  return {};
 }
 
 template <typename Config>
 Result<Config> read_config(const std::string& flag, const std::string& path, FileSystem& files,
-                           const Environment& environment,
-                           Result<Config> (*parse)(BytesView) = Config::parse) {
+                           const Environment& environment) {
   const Result<Bytes> text = read_text_file(files, path);
   if (!text.ok()) return text.error().with_context("failed to read " + flag + " file");
-  const Result<Bytes> json =
-      trimmed(*text).empty() ? invalid(path + " is empty") : with_variables(*text, environment);
-  Result<Config> config = json.ok() ? parse(*json) : json.error();
-  if (!config.ok()) return config.error().with_context("failed to parse " + flag + " file");
+  const std::string failed = "failed to parse " + flag + " file: " + path;
+  if (trimmed(*text).empty()) return invalid(failed + " is empty");
+  const Result<Bytes> json = with_variables(*text, environment);
+  Result<Config> config = json.ok() ? Config::parse(*json) : json.error();
+  if (!config.ok()) return mistakes_in(failed, config.error());
+  if (const auto* const gcs = std::get_if<GcsConfig>(&config->place)) {
+    RETURN_IF_ERROR(mistakes_in(failed + ": credentials_path",
+                                ServiceAccount::read(files, gcs->credentials_path).status()));
+  }
   if (auto* const s3 = std::get_if<S3Config>(&config->place)) {
     const AwsSettings settings(files, environment);
     if (s3->endpoint.empty()) s3->endpoint = as_url(settings.endpoint("s3"));
@@ -309,12 +313,12 @@ std::string ca_file_of(const Place& place) {
 const std::string& name_of(const Place& place) { return std::visit(NameOfPlace(), place); }
 
 Result<Bytes> with_variables(BytesView text, const Environment& environment) {
-  std::string missing;
+  std::set<std::string> missing;
   Bytes expanded = expand_environment(text, [&](const std::string& name) {
     std::optional<std::string> value = environment(name);
     // Only shells have variables such as $1 and $?, which are always empty here.
     const bool is_of_shells = name.find_first_of("*#$@!?-0123456789") == 0;
-    if (!value && !is_of_shells && missing.empty()) missing = name;
+    if (!value && !is_of_shells) missing.insert(name);
     // No error, because one template may serve machines with keys and machines with a role.
     if (value && value->empty()) {
       warn("rqlited",
@@ -324,62 +328,75 @@ Result<Bytes> with_variables(BytesView text, const Environment& environment) {
     }
     return value;
   });
-  if (!missing.empty()) return invalid("the environment variable " + missing + " is not set");
+  Mistakes mistakes;
+  for (const std::string& name : missing) {
+    mistakes.add(invalid("the environment variable " + name + " is not set"));
+  }
+  RETURN_IF_ERROR(mistakes.status());
   return expanded;
 }
 
 Result<BackupConfig> BackupConfig::parse(BytesView json) {
+  const Result<ConfigObject> parsed = ConfigObject::parse(json);
+  if (!parsed.ok()) return parsed.error();
+  const ConfigObject& object = *parsed;
   BackupConfig config;
-  const Result<Envelope> envelope = parse_envelope(json, "interval", config.interval);
-  if (!envelope.ok()) return envelope.error();
-  if (config.interval == std::chrono::nanoseconds::zero()) return invalid("invalid interval");
-  const ConfigObject& object = envelope->object;
+  Mistakes mistakes;
   std::string verify;
   bool no_compress = false;
-  RETURN_IF_ERROR(object.read("timestamp", config.timestamp));
-  RETURN_IF_ERROR(object.read("no_compress", no_compress));
-  RETURN_IF_ERROR(object.read("vacuum", config.vacuum));
-  RETURN_IF_ERROR(object.read("prune_predecessors", config.prune_predecessors));
-  RETURN_IF_ERROR(read_duration(object, "stop_timeout", config.stop_timeout));
-  RETURN_IF_ERROR(object.read("backup_at_stop", config.backup_at_stop));
-  if (object.has("handover")) RETURN_IF_ERROR(object.read("handover", config.handover.emplace()));
-  RETURN_IF_ERROR(object.read("replaces", config.replaces));
-  RETURN_IF_ERROR(object.read("verify", verify));
+  mistakes.add(read_place(object, config.place));
+  if (!object.has("interval")) mistakes.add(invalid("interval is missing"));
+  mistakes.add(read_duration(object, "interval", config.interval));
+  mistakes.add(object.read("timestamp", config.timestamp));
+  mistakes.add(object.read("no_compress", no_compress));
+  mistakes.add(object.read("vacuum", config.vacuum));
+  mistakes.add(object.read("prune_predecessors", config.prune_predecessors));
+  mistakes.add(read_duration(object, "stop_timeout", config.stop_timeout));
+  mistakes.add(object.read("backup_at_stop", config.backup_at_stop));
+  if (object.has("handover")) mistakes.add(object.read("handover", config.handover.emplace()));
+  mistakes.add(object.read("replaces", config.replaces));
+  mistakes.add(object.read_protection("verify", verify));
   config.compress = !no_compress;
   if (!verify.empty() && verify != "restore") {
-    return invalid("invalid verify \"" + verify + "\": must be \"restore\"");
+    mistakes.add(invalid("invalid verify \"" + verify + "\": must be \"restore\""));
   }
   config.verify = !verify.empty();
-  const Result<Keep> keep = read_keep(object);
-  if (!keep.ok()) return keep.error();
-  config.keep = *keep;
-  config.has_daily_copies = !config.timestamp && !keep->is_set();
-  // Without time stamps, only the backup itself can be kept, which turns the daily copies off.
-  if (!config.timestamp && config.keep == Keep{.last = 1}) config.keep = {};
-  if (config.keep.is_set() && !config.timestamp) return invalid("keep requires timestamp");
-  if (config.prune_predecessors && !config.keep.is_set())
-    return invalid("prune_predecessors requires keep");
-  const Result<Nanos> history = read_history(object);
-  if (!history.ok()) return history.error();
-  config.history = *history;
-  if (config.history > Nanos::zero()) {
-    if (!config.timestamp) return invalid("history requires timestamp");
-    if (config.vacuum) return invalid("history cannot be combined with vacuum");
-    if (!config.backup_at_stop) return invalid("history requires backup_at_stop");
-  }
-  if (config.handover == true && !config.backup_at_stop) {
-    return invalid("handover requires backup_at_stop");
-  }
-  Result<Place> place = parse_place(*envelope);
-  if (!place.ok()) return place.error();
-  config.place = std::move(*place);
+  mistakes.add(read_retention(object, config));
+  mistakes.add(read_archive(object, config));
   // The file may serve -auto-restore, too.
   object.allow({"timeout", "continue_on_failure", "continue_if_missing", "time", "inexact"});
-  object.warn_of_unknown_keys("-auto-backup");
+  mistakes.add(object.check_keys());
+  RETURN_IF_ERROR(mistakes.status());
   return config;
 }
 
-Result<RestoreConfig> RestoreConfig::parse(BytesView json) { return parse_restore(json, false); }
+Result<RestoreConfig> RestoreConfig::parse(BytesView json) {
+  const Result<ConfigObject> parsed = ConfigObject::parse(json);
+  if (!parsed.ok()) return parsed.error();
+  const ConfigObject& object = *parsed;
+  RestoreConfig config;
+  Mistakes mistakes;
+  mistakes.add(read_place(object, config.place));
+  mistakes.add(read_duration(object, "timeout", config.timeout));
+  mistakes.add(object.read("continue_on_failure", config.continue_on_failure));
+  mistakes.add(object.read("continue_if_missing", config.continue_if_missing));
+  mistakes.add(object.read("timestamp", config.timestamp));
+  mistakes.add(object.read("inexact", config.inexact));
+  mistakes.add(read_restore_time(object, config.time));
+  const Result<Nanos> history = read_history(object);
+  if (mistakes.add(history.status()) && object.has("history")) {
+    config.history = *history > Nanos::zero() ? History::kOn : History::kOff;
+  }
+  if (config.history == History::kOn && !config.timestamp && !object.has("time")) {
+    mistakes.add(invalid("history requires timestamp or time"));
+  }
+  // The file may serve -auto-backup, too.
+  object.allow({"interval", "no_compress", "vacuum", "keep", "prune_predecessors", "replaces",
+                "verify", "stop_timeout", "backup_at_stop", "handover"});
+  mistakes.add(object.check_keys());
+  RETURN_IF_ERROR(mistakes.status());
+  return config;
+}
 
 Result<BackupConfig> read_backup_config(const std::string& path, FileSystem& files,
                                         const Environment& environment) {
@@ -393,8 +410,7 @@ Result<RestoreConfig> read_restore_config(const std::string& path, FileSystem& f
 
 Result<RestoreConfig> read_offline_config(const std::string& path, FileSystem& files,
                                           const Environment& environment) {
-  return read_config<RestoreConfig>("auto-backup", path, files, environment,
-                                    [](BytesView json) { return parse_restore(json, true); });
+  return read_config<RestoreConfig>("auto-backup", path, files, environment);
 }
 
 }  // namespace rqlite::backup

@@ -83,7 +83,7 @@ struct BackupConfig {
   Encryption encryption = {};
   std::vector<age::Identity> identities = {};  // for `verify`
 
-  // `json` has its environment variables expanded. kInvalid: the text for the operator.
+  // `json` has its environment variables expanded. kInvalid: one line for each mistake.
   static Result<BackupConfig> parse(BytesView json);
 };
 

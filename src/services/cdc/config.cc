@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 #include "common/json/config.h"
+#include "common/json/mistakes.h"
 #include "common/net/header_fields.h"
 #include "services/cdc/table_filter.h"
 
@@ -38,7 +39,7 @@ Status read_policy(const ConfigObject& from, bool& backs_off) {
   std::int64_t number = 0;
   if (from.read(kName, number).ok()) {
     backs_off = number == 1;
-    return {};
+    return backs_off || number == 0 ? Status() : invalid(std::string(kName) + " must be 0 or 1");
   }
   std::string text;
   RETURN_IF_ERROR(from.read(kName, text));
@@ -57,18 +58,18 @@ Status read_count(const ConfigObject& from, std::string_view name, std::uint64_t
 Status read_tls(const ConfigObject& from, curl::Client::Options& to) {
   const Result<ConfigObject> tls = from.object("tls");
   if (!tls.ok()) return tls.error();
-  RETURN_IF_ERROR(tls->read("ca_cert_file", to.ca_file));
-  RETURN_IF_ERROR(tls->read("cert_file", to.certificate_file));
-  RETURN_IF_ERROR(tls->read("key_file", to.key_file));
-  RETURN_IF_ERROR(tls->read("server_name", to.server_name));
+  Mistakes mistakes;
+  mistakes.add(tls->read_protection("ca_cert_file", to.ca_file));
+  mistakes.add(tls->read("cert_file", to.certificate_file));
+  mistakes.add(tls->read("key_file", to.key_file));
+  mistakes.add(tls->read("server_name", to.server_name));
   bool any_server = false;
-  RETURN_IF_ERROR(tls->read("insecure_skip_verify", any_server));
+  mistakes.add(tls->read("insecure_skip_verify", any_server));
   to.verify_server = !any_server;
-  if (to.certificate_file.empty() || to.key_file.empty()) {
-    to.certificate_file.clear();
-    to.key_file.clear();
+  if (to.certificate_file.empty() != to.key_file.empty()) {
+    mistakes.add(invalid("either both cert_file and key_file must be set, or neither"));
   }
-  return {};
+  return mistakes.status();
 }
 
 // Parses "Name: value". No error quotes `line`, because any part of a malformed one may be secret.
@@ -112,24 +113,25 @@ Status read_headers(const ConfigObject& from, curl::Headers& to) {
 }
 
 Status read_object(const ConfigObject& from, Config& config) {
-  RETURN_IF_ERROR(from.read("endpoint", config.endpoint));
-  RETURN_IF_ERROR(from.read("service_id", config.service_id));
-  RETURN_IF_ERROR(from.read("row_ids_only", config.row_ids_only));
-  RETURN_IF_ERROR(from.read("table_filter", config.table_filter));
-  RETURN_IF_ERROR(read_tls(from, config.tls));
-  RETURN_IF_ERROR(read_headers(from, config.headers));
-  RETURN_IF_ERROR(read_count(from, "max_batch_size", config.batch_size));
-  RETURN_IF_ERROR(read_time(from, "max_batch_delay", config.batch_delay));
-  RETURN_IF_ERROR(read_time(from, "high_watermark_interval", config.watermark_interval));
-  RETURN_IF_ERROR(read_time(from, "transmit_timeout", config.timeout));
-  RETURN_IF_ERROR(read_count(from, "transmit_max_retries", config.retries_max));
-  RETURN_IF_ERROR(read_policy(from, config.backs_off));
-  RETURN_IF_ERROR(read_time(from, "transmit_min_backoff", config.wait_min));
-  RETURN_IF_ERROR(read_time(from, "transmit_max_backoff", config.wait_max));
-  RETURN_IF_ERROR(TableFilter::compile(config.table_filter).status());
-  from.warn_of_unknown_keys("-cdc-config");
+  Mistakes mistakes;
+  mistakes.add(from.read("endpoint", config.endpoint));
+  mistakes.add(from.read("service_id", config.service_id));
+  mistakes.add(from.read("row_ids_only", config.row_ids_only));
+  mistakes.add(from.read_protection("table_filter", config.table_filter));
+  mistakes.add(read_tls(from, config.tls));
+  mistakes.add(read_headers(from, config.headers));
+  mistakes.add(read_count(from, "max_batch_size", config.batch_size));
+  mistakes.add(read_time(from, "max_batch_delay", config.batch_delay));
+  mistakes.add(read_time(from, "high_watermark_interval", config.watermark_interval));
+  mistakes.add(read_time(from, "transmit_timeout", config.timeout));
+  mistakes.add(read_count(from, "transmit_max_retries", config.retries_max));
+  mistakes.add(read_policy(from, config.backs_off));
+  mistakes.add(read_time(from, "transmit_min_backoff", config.wait_min));
+  mistakes.add(read_time(from, "transmit_max_backoff", config.wait_max));
+  mistakes.add("table_filter", TableFilter::compile(config.table_filter).status());
+  mistakes.add(from.check_keys());
   if (to_lower(config.endpoint) == "stdout") config.endpoint = "stdout";
-  return {};
+  return mistakes.status();
 }
 
 bool is_url(std::string_view text) {
@@ -170,36 +172,40 @@ Status check_headers(const Config& config) {
   return {};
 }
 
+Status check_endpoint(const Config& config) {
+  if (config.is_stdout() || is_url(to_lower(config.endpoint))) return {};
+  const std::size_t colon = config.endpoint.find(':');
+  const std::string scheme =
+      colon == std::string::npos ? "" : to_lower(config.endpoint.substr(0, colon));
+  return invalid("unsupported scheme \"" + scheme +
+                 "\": endpoint must be stdout, or begin with http:// or https://");
+}
+
 }  // namespace
 
 Result<Config> read_config(const std::string& value, FileSystem& files) {
   Config config;
+  config.tls.uses_proxies = false;
   if (value == "stdout" || is_url(value)) {
     config.endpoint = value;
-  } else {
-    const Result<Bytes> text = read_text_file(files, value);
-    const Result<ConfigObject> object = text.ok() ? ConfigObject::parse(*text) : text.error();
-    Status status = object.ok() ? read_object(*object, config) : object.error();
-    if (status.ok()) status = check_headers(config);
-    RETURN_IF_ERROR(status.with_context("failed to create CDC config"));
+    return config;
   }
-  config.tls.uses_proxies = false;
-  constexpr const char* kNoService = "failed to create CDC Service";
-  if (!config.is_stdout() && !is_url(to_lower(config.endpoint))) {
-    const std::size_t colon = config.endpoint.find(':');
-    const std::string scheme =
-        colon == std::string::npos ? "" : to_lower(config.endpoint.substr(0, colon));
-    return invalid("cdc: unsupported scheme \"" + scheme + "\"")
-        .with_context("failed to create sink")
-        .with_context(kNoService);
+  const std::string failed = "failed to create CDC config";
+  const Result<Bytes> text = read_text_file(files, value);
+  if (!text.ok()) return text.error().with_context(failed);
+  const std::string place = failed + ": " + value;
+  const Result<ConfigObject> object = ConfigObject::parse(*text);
+  if (!object.ok()) return object.error().with_context(place);
+  Mistakes mistakes;
+  mistakes.add(read_object(*object, config));
+  mistakes.add(check_endpoint(config));
+  mistakes.add(check_headers(config));
+  for (const auto& [key, file] : {std::pair{"ca_cert_file", config.tls.ca_file},
+                                  {"cert_file", config.tls.certificate_file},
+                                  {"key_file", config.tls.key_file}}) {
+    if (!file.empty()) mistakes.add(key, files.read_file(file).status());
   }
-  for (const std::string& file :
-       {config.tls.ca_file, config.tls.certificate_file, config.tls.key_file}) {
-    if (file.empty()) continue;
-    if (const Result<Bytes> content = files.read_file(file); !content.ok()) {
-      return content.error().with_context("failed to build TLS config").with_context(kNoService);
-    }
-  }
+  RETURN_IF_ERROR(mistakes_in(place, mistakes.status()));
   return config;
 }
 

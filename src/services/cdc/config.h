@@ -31,8 +31,8 @@ struct Config {
   [[nodiscard]] bool is_stdout() const { return endpoint == "stdout"; }
 };
 
-// `value` is a URL, "stdout", or the path of a JSON file. The error is the one that users of rqlite
-// know.
+// `value` is a URL, "stdout", or the path of a JSON file. The error has one line for each
+// mistake.
 Result<Config> read_config(const std::string& value, FileSystem& files);
 
 // The endpoint for people: without its password and its path, which may be a secret.

@@ -9,6 +9,8 @@
 #include "common/base/duration.h"
 #include "common/base/text.h"
 #include "common/json/json_view.h"
+#include "common/json/mistakes.h"
+#include "common/json/unknown_key.h"
 #include "common/sql/shape.h"
 #include "common/sql/statements.h"
 #include "services/requests/statements.h"
@@ -34,7 +36,13 @@ Status read_duration(JsonView value, Nanos least, Nanos& to) {
   return to >= least ? Status() : invalid("must be at least " + format_duration(least));
 }
 
-Status read_sql(JsonView value, const std::string& copies, Job& job) {
+// What the file is read with.
+struct Reading {
+  const std::string& copies;
+  sqlite::Connection& empty_database;
+};
+
+Status read_sql(JsonView value, const Reading& reading, Job& job) {
   const std::vector<JsonView> texts = value.is_array() ? value.elements() : std::vector{value};
   // With `native`, only a statement that changes rows counts any, so `repeat` ends.
   requests::StatementsWriter writer(
@@ -49,34 +57,41 @@ Status read_sql(JsonView value, const std::string& copies, Job& job) {
   }
   requests::Statements statements = writer.finish();
   if (statements.count == 0) return wrong;
-  if (const std::string why = requests::refusal(statements, copies); !why.empty())
+  if (const std::string why = requests::refusal(statements, reading.copies); !why.empty())
     return invalid(why);
   job.request = std::move(statements.encoded);
-  return {};
+  const std::string mistake = find_mistake(job, reading.empty_database);
+  return mistake.empty() ? Status() : invalid(mistake);
 }
 
-Status read_key(const std::string& key, JsonView value, const std::string& copies, Job& job) {
+Status read_key(const std::string& key, JsonView value, const Reading& reading, Job& job) {
   if (key == "name") return {};
   if (key == "every") return read_duration(value, 1s, job.every);
   if (key == "offset") return read_duration(value, 0s, job.offset);
   if (key == "timeout") return read_duration(value, 1ms, job.timeout);
-  if (key == "sql") return read_sql(value, copies, job);
-  if (key != "repeat") return invalid("is none of name, every, offset, sql, repeat and timeout");
+  if (key == "sql") return read_sql(value, reading, job);
   job.repeats = value.json() == "true";
   return job.repeats || value.json() == "false" ? Status() : invalid("must be true or false");
 }
 
-Status read_keys(JsonView object, const std::string& copies, Job& job) {
+Status read_keys(JsonView object, const Reading& reading, Job& job) {
+  const std::vector<std::string> known{"name", "every", "offset", "sql", "repeat", "timeout"};
+  Mistakes mistakes;
   std::set<std::string> keys;
   for (const auto& [key, value] : object.members()) {
-    const Status read =
-        keys.insert(key).second ? read_key(key, value, copies, job) : invalid("occurs twice");
-    RETURN_IF_ERROR(read.with_context(fmt::format(R"(key "{}")", key)));
+    if (is_comment_key(key)) continue;
+    if (!std::ranges::contains(known, key)) {
+      mistakes.add(unknown_key(key, known));
+    } else if (!keys.insert(key).second) {
+      mistakes.add(repeated_key(key));
+    } else {
+      mistakes.add(fmt::format(R"(key "{}")", key), read_key(key, value, reading, job));
+    }
   }
   for (const char* key : {"every", "sql"}) {
-    if (!keys.contains(key)) return invalid(fmt::format(R"(key "{}": is missing)", key));
+    if (!keys.contains(key)) mistakes.add(invalid(fmt::format(R"(key "{}": is missing)", key)));
   }
-  return {};
+  return mistakes.status();
 }
 
 sqlite::Error compile(sqlite::Connection& reader, std::string_view sql,
@@ -112,20 +127,24 @@ Result<std::vector<Job>> parse_jobs(std::string_view json, const std::string& co
   const Result<JsonView> list = JsonView::parse(json);
   if (!list.ok()) return list.error();
   if (!list->is_array()) return invalid("the file must be a list of jobs: [{…}, {…}]");
+  const auto empty_database = sqlite::Connection::open_reader(":memory:", false);
+  if (!empty_database.ok()) return empty_database.error();
   std::vector<Job> jobs;
+  Mistakes mistakes;
   for (const JsonView object : list->elements()) {
     Job job{.name = object["name"].string().value_or("")};
+    std::string place = fmt::format(R"(job "{}")", job.name);
     if (!is_name(job.name)) {
-      return invalid(
-          fmt::format(R"(job {}: key "name": must be 1 to 64 letters, digits, "-", "_" or ".")",
-                      jobs.size() + 1));
+      place = fmt::format("job {}", jobs.size() + 1);
+      mistakes.add(place,
+                   invalid(R"(key "name": must be 1 to 64 letters, digits, "-", "_" or ".")"));
+    } else if (std::ranges::contains(jobs, job.name, &Job::name)) {
+      mistakes.add(place, invalid(R"(key "name": is taken)"));
     }
-    const bool is_new = std::ranges::find(jobs, job.name, &Job::name) == jobs.end();
-    const Status read =
-        is_new ? read_keys(object, copies, job) : invalid(R"(key "name": is taken)");
-    RETURN_IF_ERROR(read.with_context(fmt::format(R"(job "{}")", job.name)));
+    mistakes.add(place, read_keys(object, {copies, **empty_database}, job));
     jobs.push_back(std::move(job));
   }
+  RETURN_IF_ERROR(mistakes.status());
   return jobs;
 }
 

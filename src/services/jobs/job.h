@@ -25,7 +25,8 @@ struct Job {
   Bytes request = {};  // encoded, with the user "job:<name>"
 };
 
-// An error names the job and the key. `copies`: as in requests::refusal().
+// An error has a line for each mistake, with the job and the key. That includes what find_mistake()
+// finds without a schema. `copies`: as in requests::refusal().
 Result<std::vector<Job>> parse_jobs(std::string_view json, const std::string& copies = {});
 
 // What is wrong with the job's SQL, as far as the schema of `reader` shows it; empty if nothing is.

@@ -338,16 +338,11 @@ def test_missing_directory_stops_only_the_backups(start, backups, home):
     wait_until_stored(node)
 
 
-def test_missing_credentials_stop_only_the_backups(start, gcs, backups, home):
+def test_missing_credentials_are_fatal(make_node, gcs, backups, home):
     place = gcs.place()
-    account = home / "later.json"
-    content = (home / "account.json").read_text()
-    place["sub"]["credentials_path"] = str(account)
-    node = start(*backups.backup(place))
-    node.client.must(TABLE)
-    wait_for(node, "num_uploads_fail")
-    account.write_text(content)
-    wait_until_stored(node)
+    place["sub"]["credentials_path"] = str(home / "none.json")
+    code, log = in_environment(make_node(*backups.backup(place))).fail_to_start()
+    assert code == 1 and f"credentials_path: open {home}/none.json: no such file" in log
 
 
 # S3.
@@ -535,11 +530,11 @@ def test_invalid_backup_configuration_is_fatal(make_node, backups, home):
     assert last_line("-auto-backup", "/nonexistent") == (
         "failed to start auto-backups: failed to read auto-backup file: "
         "open /nonexistent: no such file or directory")
-    assert last_line(*backups.backup({"type": "ftp", "sub": {}})) == (
-        "failed to start auto-backups: failed to parse auto-backup file: unsupported storage type")
-    assert last_line(*backups.backup(directory(home / "$NO_SUCH_VARIABLE"))) == (
-        "failed to start auto-backups: failed to parse auto-backup file: "
-        "the environment variable NO_SUCH_VARIABLE is not set")
+    for place, why in (({"type": "ftp", "sub": {}}, "unsupported storage type: type must be s3, gcs or file"),
+                       (directory(home / "$NO_SUCH"), "the environment variable NO_SUCH is not set")):
+        flags = backups.backup(place)
+        assert last_line(*flags) == (
+            f"failed to start auto-backups: failed to parse auto-backup file: {flags[1]}: {why}")
     (home / "empty").write_text("\n")
     assert last_line("-auto-backup", home / "empty") == (
         f"failed to start auto-backups: failed to parse auto-backup file: {home}/empty is empty")

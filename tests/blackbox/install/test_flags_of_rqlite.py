@@ -6,7 +6,7 @@ import pytest
 
 
 @pytest.mark.parametrize("settings, logs_sql, logs_value", [
-    (None, True, True), ({"min_duration": 0, "no_expanded_sql": True, "new": 1}, True, False),
+    (None, True, True), ({"min_duration": 0, "no_expanded_sql": True}, True, False),
     ({}, False, False)])
 def test_query_log_becomes_the_slow_query_log(start_node, home, settings, logs_sql, logs_value):
     path = home / "log.json"

@@ -286,7 +286,7 @@ def test_invalid_credentials_file_is_fatal(make_node, home, text, why):
     path.write_text(text)
     code, log = make_node("-auth", str(path)).fail_to_start()
     assert code == 1
-    assert re.search(rf"^\[rqlited\] \S+ \S+ failed to get credential store: {why}$", log, re.M)
+    assert re.search(rf"^\[rqlited\] \S+ \S+ failed to get credential store: {path}: {why}$", log, re.M)
 
 
 def test_missing_credentials_file_is_fatal(make_node, home):
@@ -316,7 +316,7 @@ def test_changed_credentials_file_is_reloaded(make_node, home):
 
     (home / "two" / "users.json").write_text('[\n  {"username": "bob",}\n]')
     problem = ("failed to reload credential store, keeping the current one: "
-               "invalid JSON: line 2, column 22: nothing follows the comma")
+               f"{home}/users.json: invalid JSON: line 2, column 22: nothing follows the comma")
     eventually(lambda: problem in node.log())
     assert ask(node, "GET", path, basic("bob", "new")).status == 200
 

@@ -339,7 +339,7 @@ def test_log_names_only_authenticated_users(start_limited, home):
 def test_mistyped_limit_keeps_the_node_from_starting(make_node, home):
     node = make_node(*write_users(home, [limited("agent", {"t": ["read"]}, maxrows=1)]))
     node.fail_to_start()
-    node.await_log('entry 1: limited user agent: unknown key "maxrows"')
+    node.await_log('entry 1: unknown key "maxrows"')
 
 
 def test_limited_user_must_retry_below_the_cluster_level(make_node, home):

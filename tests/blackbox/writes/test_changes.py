@@ -224,18 +224,16 @@ def test_a_stop_does_not_wait_for_the_reader_of_standard_output(make_node):
 
 @pytest.mark.parametrize("content, message", [
     (None, "failed to create CDC config: open {path}: no such file or directory"),
-    ('{"endpoint": "ftp://h/"}',
-     'failed to create CDC Service: failed to create sink: cdc: unsupported scheme "ftp"'),
-    ("{}", 'failed to create CDC Service: failed to create sink: cdc: unsupported scheme ""'),
+    ('{"endpoint": "ftp://h/"}', 'failed to create CDC config: {path}: unsupported scheme "ftp"'),
+    ("{}", 'failed to create CDC config: {path}: unsupported scheme "": endpoint must be'),
     ('{"endpoint": "http://h/", "table_filter": "("}',
-     'failed to create CDC config: invalid regexp "(": missing closing parenthesis at character 1'),
+     'failed to create CDC config: {path}: table_filter: invalid regexp "(": missing closing parenthesis'),
     ('{"endpoint": "http://h/", "max_batch_delay": "soon"}',
-     'failed to create CDC config: max_batch_delay is not a duration such as "250ms"'),
+     'failed to create CDC config: {path}: max_batch_delay is not a duration such as "250ms"'),
     ('{"endpoint": "https://h/", "tls": {"ca_cert_file": "/none.pem"}}',
-     "failed to create CDC Service: failed to build TLS config: open /none.pem: no such file or "
-     "directory"),
-    ('{"endpoint": "http://h/"', "failed to create CDC config: invalid JSON: line 1, column 25: the "
-     "text ends too soon"),
+     "failed to create CDC config: {path}: ca_cert_file: open /none.pem: no such file or directory"),
+    ('{"endpoint": "http://h/"',
+     "failed to create CDC config: {path}: invalid JSON: line 1, column 25: the text ends too soon"),
 ])
 def test_invalid_change_capture_setting_is_fatal(make_node, tmp_path, content, message):
     path = tmp_path / "cdc.json"

@@ -1,5 +1,6 @@
 #include "api/auth/credentials_file.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -10,6 +11,8 @@ namespace rqlite::auth {
 namespace {
 
 using enum Permission;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using namespace std::string_literals;
 
 // Parses a valid file.
@@ -59,52 +62,63 @@ TEST(CredentialsFileTest, EntriesAreIndependent) {
   }
 }
 
-TEST(CredentialsFileTest, EmptyPasswordIsAccepted) {
-  EXPECT_EQ(parse_one(R"([{"username": "bob", "password": ""}])").password, "");
+TEST(CredentialsFileTest, EmptyPasswordMatchesNothing) {
+  const UserEntry entry = parse_one(R"([{"username": "bob", "password": ""}])");
+  EXPECT_EQ(entry.password, std::nullopt);
+  EXPECT_THAT(entry.withheld, ElementsAre(HasSubstr("the password is empty")));
 }
 
-TEST(CredentialsFileTest, KeysCountInAnyCaseAndUnknownOnesAreIgnored) {
+TEST(CredentialsFileTest, KeysCountInAnyCaseAndCommentsAreIgnored) {
   const UserEntry entry = parse_one(
-      R"([{"UserName": "bob", "PASSWORD": "x", "Perms": ["ui"], "user": 1, "perm": {"a": [null]}}])");
+      R"([{"UserName": "bob", "PASSWORD": "x", "Perms": ["ui"], "comment": 1, "_a": {"a": [null]}}])");
   EXPECT_EQ(entry.user, "bob");
   EXPECT_EQ(entry.password, "x");
   EXPECT_EQ(entry.permissions, Permissions({kUi}));
 }
 
-TEST(CredentialsFileTest, LastValueOfDuplicateKeyCounts) {
-  const UserEntry entry = parse_one(R"([{"username": "a", "password": "1", "perms": ["all"],
-      "perms": ["ui"], "Password": "2", "USERNAME": "b"}])");
-  EXPECT_EQ(entry.user, "b");
-  EXPECT_EQ(entry.password, "2");
-  EXPECT_EQ(entry.permissions, Permissions({kUi}));
+TEST(CredentialsFileTest, UnknownAndRepeatedKeysOfAllEntriesAreReported) {
+  EXPECT_EQ(error_in(R"([{"username": "a", "password": "1", "Password": "2"}, {"username": "b"},
+                         {"username": "c", "token_issued_after": "2027-01-04T12:00:00Z"}])"),
+            "entry 1: the key \"Password\" is repeated: remove one of the two\n"
+            "entry 3: unknown key \"token_issued_after\": correct or remove it; the closest known "
+            "key is \"tokens_issued_after\"");
 }
 
-TEST(CredentialsFileTest, NullResetsEarlierValue) {
-  const UserEntry entry = parse_one(R"([{"username": "a", "password": "1", "perms": ["all"],
-      "password": null, "perms": null}])");
-  EXPECT_EQ(entry.password, std::nullopt);
-  EXPECT_TRUE(entry.permissions.empty());
+TEST(CredentialsFileTest, MistakesOfAGeneratedFileAreBounded) {
+  std::string text = "[5";
+  for (int i = 0; i < 1000; i++) text += ",5";
+  EXPECT_TRUE(
+      error_in(text + "]")
+          .ends_with("entry 100: is not an object\nthe entries from 101 on are not checked"));
 }
 
-TEST(CredentialsFileTest, UnknownPermissionsAreIgnoredAndNamed) {
-  const UserEntry entry = parse_one(
-      R"([{"username": "a", "perms": ["ui", "swim"], "perms": ["fly", "Query", "", "load"]}])");
+TEST(CredentialsFileTest, UnknownPermissionsAllowNothingAndAreNamed) {
+  const UserEntry entry = parse_one(R"([{"username": "a", "perms": ["fly", "Query", "load"]}])");
   EXPECT_EQ(entry.permissions, Permissions({kLoad}));
-  EXPECT_EQ(entry.unknown_permissions, (std::vector<std::string>{"fly", "Query", ""}));
+  EXPECT_THAT(entry.withheld, ElementsAre(HasSubstr("\"fly\""), HasSubstr("\"Query\"")));
 }
 
-TEST(CredentialsFileTest, TextAfterListIsIgnored) {
-  for (const char* rest : {" ", "\n", "]", " # bob is back", "\"", "[{\"username\":5}]", "\xff"}) {
-    EXPECT_EQ(parse_one(R"([{"username": "a"}])"s + rest).user, "a") << rest;
+TEST(CredentialsFileTest, TextAfterListIsRefused) {
+  for (const char* rest : {"]", " # bob is back", "\"", R"({"username":"a"})", "[5]", "\xff"}) {
+    EXPECT_NE(error_in(R"([{"username": "a"}])"s + rest), "") << rest;
   }
+  EXPECT_EQ(parse_one("[{\"username\": \"a\"}] \n").user, "a");
 }
 
 TEST(CredentialsFileTest, AListMayBeEmpty) {
   for (const char* text : {"[]", " [ ] ", "{}", " { }\n"}) EXPECT_TRUE(parse(text).empty()) << text;
 }
 
-TEST(CredentialsFileTest, TwoEntriesMayHaveOneName) {
-  EXPECT_EQ(parse(R"([{"username": "a"}, {"username": "a"}])").size(), 2u);
+TEST(CredentialsFileTest, UserWithTwoEntriesOrInASecondListIsShutOut) {
+  const std::string entry = R"({"username": "a", "password": "x", "perms": ["all"]})";
+  for (const std::string& text :
+       {"[" + entry + "," + entry + "]", "[" + entry + "][" + entry + "]", "[][" + entry + "]"}) {
+    const std::vector<UserEntry> entries = parse(text);
+    for (const UserEntry& each : entries) {
+      EXPECT_TRUE(each.is_shut_out && !each.password && each.permissions.empty()) << text;
+    }
+    EXPECT_THAT(entries.back().withheld, ElementsAre(HasSubstr("shut out"))) << text;
+  }
 }
 
 TEST(CredentialsFileTest, FileWithoutListReportsEof) {
@@ -265,14 +279,13 @@ TEST(CredentialsFileTest, WarnsOfWhatRqliteRefuses) {
     std::vector<std::string> all;
     const Result<std::vector<UserEntry>> entries = parse_credentials_file(text, &all);
     std::size_t count = all.size();
-    for (const UserEntry& entry : *entries)
-      count += entry.warnings.size() + entry.unknown_permissions.size();
+    for (const UserEntry& entry : *entries) count += entry.warnings.size() + entry.withheld.size();
     return count;
   };
   EXPECT_EQ(warnings_of(R"([{"username":"a","perms":["promote","demote","cdc-hwm-update"]}] )"),
             0u);
   for (const char* text :
-       {"{}", "[] []", R"([{"username":"a","password":"x"}])",
+       {"{}", R"([] [{"username":"a"}])", R"([{"username":"a","password":"x"}])",
         R"([{"username":"a","password":"","perms":["all"]}])",
         R"([{"username":"a","perms":["all"]},{"username":"a","perms":["ui"]}])"}) {
     EXPECT_EQ(warnings_of(text), 1u) << text;

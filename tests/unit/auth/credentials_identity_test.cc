@@ -73,7 +73,7 @@ TEST(CredentialsIdentityTest, LimitsOfEverybodyHoldForWhoeverLacksThePermission)
 }
 
 TEST(CredentialsIdentityTest, FileIsRefusedIfALimitMightNotHold) {
-  const std::string prefix = "entry 1: limited user a: ";
+  const std::string prefix = "entry 1: ";
   EXPECT_EQ(error_of_limited(R"("tables":{"*":["read"],"t":["insert"]},"max_rows":0)"), "");
   for (const char* keys :
        {R"("max_rows":1)", R"("tables":[])", R"("tables":null)", R"("tables":{"t":"read"})",
@@ -86,7 +86,8 @@ TEST(CredentialsIdentityTest, FileIsRefusedIfALimitMightNotHold) {
     EXPECT_TRUE(error_of_limited(keys).starts_with(prefix)) << keys;
   }
   EXPECT_NE(error_of_limited(R"("tables":{")" + std::string(64 << 10, 't') + R"(":["read"]})"), "");
-  for (const std::string perm : {"query", "execute", "all"}) {
+  for (const std::string perm :
+       {"query", "execute", "all", "history", "backup", "load", "leader-ops"}) {
     EXPECT_FALSE(parse_credentials_file(R"([{"username":"a","tables":{},"perms":["limited",")" +
                                         perm + "\"]}]")
                      .ok());
@@ -96,11 +97,22 @@ TEST(CredentialsIdentityTest, FileIsRefusedIfALimitMightNotHold) {
   }
 }
 
-TEST(CredentialsIdentityTest, LimitsWithoutThePermissionGetAWarning) {
-  const auto entries = entries_of(R"({"username":"a","perms":["all"],"max_rows":"x"})");
-  ASSERT_EQ(entries.size(), 1u);
-  EXPECT_EQ(entries.front().limits, "");
-  EXPECT_EQ(entries.front().warnings.size(), 1u);
+TEST(CredentialsIdentityTest, EverybodyMayJoinButALimitedUserMayNot) {
+  EXPECT_TRUE(
+      parse_credentials_file("[" + kAgentEntry + R"(,{"username":"*","perms":["join"]}])").ok());
+  EXPECT_FALSE(
+      parse_credentials_file(R"([{"username":"a","tables":{},"perms":["limited","join"]}])").ok());
+}
+
+TEST(CredentialsIdentityTest, LimitsWithoutThePermissionAreRefused) {
+  for (const std::string key : {"tables", "max_rows", "max_seconds"}) {
+    const std::string start = R"([{"username":"a","perms":["all"],")" + key;
+    EXPECT_TRUE(parse_credentials_file(start + R"(":1}])")
+                    .status()
+                    .text()
+                    .starts_with("entry 1: user a: " + key + " would limit nothing"));
+    EXPECT_TRUE(parse_credentials_file(start + R"(":null}])").ok());
+  }
 }
 
 TEST(CredentialsIdentityTest, EitherPasswordIsRightAndStaysCached) {

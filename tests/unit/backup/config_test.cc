@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/base/text.h"
 #include "fakes/captured_log.h"
 
 namespace rqlite::backup {
@@ -58,7 +59,7 @@ TEST(BackupConfigTest, HistoryIsADurationAndNeedsExactBackupsWithTimeStamps) {
 TEST(BackupConfigTest, TakesAllSettings) {
   const Result<BackupConfig> config = BackupConfig::parse(object(
       std::string(R"("version":1,"interval":60000000000,"timestamp":true,"no_compress":true,)"
-                  R"("vacuum":true,"keep":3,"replaces":"42","verify":"restore","other":[],)") +
+                  R"("vacuum":true,"keep":3,"replaces":"42","verify":"restore","_other":[],)") +
       kFile));
   ASSERT_TRUE(config.ok()) << config.error().text();
   EXPECT_EQ(config->interval, 1min);
@@ -80,21 +81,23 @@ TEST(VariablesTest, MustBeSet) {
   EXPECT_EQ(*with_variables("$KEY-${EMPTY}-$1-$?-$", environment), "value----$");
   EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("variable EMPTY is empty")));
   EXPECT_EQ(with_variables("$KEY ${NO_KEY} $NEITHER", environment).error().text(),
+            "the environment variable NEITHER is not set\n"
             "the environment variable NO_KEY is not set");
 }
 
 TEST(BackupConfigTest, RefusesInvalidSettings) {
   EXPECT_EQ(error_of_backup(std::string(R"("interval":"1m","version":2,)") + kS3),
-            "invalid version");
-  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"S3","sub":{})"), "unsupported storage type");
-  EXPECT_EQ(error_of_backup(R"("interval":"1m","sub":{})"), "unsupported storage type");
-  EXPECT_EQ(error_of_backup(kS3), "invalid interval");
-  EXPECT_EQ(error_of_backup(std::string(R"("interval":"-1m",)") + kS3), "invalid interval");
-  EXPECT_EQ(error_of_backup(std::string(R"("interval":0,)") + kS3), "invalid interval");
-  EXPECT_EQ(error_of_backup(std::string(R"("interval":true,)") + kS3), "invalid duration");
-  EXPECT_EQ(error_of_backup(std::string(R"("interval":"5",)") + kS3),
-            "time: invalid duration \"5\"");
-  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"s3")"), "unexpected end of JSON input");
+            "invalid version: must be 1");
+  for (const char* type : {R"("type":"S3",)", ""}) {
+    EXPECT_EQ(error_of_backup(type + std::string(R"("interval":"1m","sub":{"bucket":"b"})")),
+              "unsupported storage type: type must be s3, gcs or file");
+  }
+  EXPECT_EQ(error_of_backup(kS3), "interval is missing");
+  for (const std::string interval : {R"("-1m")", "0", "true", R"("5")"}) {
+    EXPECT_EQ(error_of_backup(R"("interval":)" + interval + "," + kS3),
+              R"(invalid interval: must be a positive duration such as "5m")");
+  }
+  EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"s3")"), "sub is missing");
   EXPECT_EQ(error_of_backup(R"("interval":"1m","type":"s3","sub":{"path":"p"})"),
             "bucket is missing");
   EXPECT_TRUE(BackupConfig::parse("{} x").error().text().starts_with("invalid JSON: "));
@@ -111,13 +114,13 @@ TEST(BackupConfigTest, KeepNeedsTimeStamps) {
 
 TEST(BackupConfigTest, ADirectoryIsAbsoluteAndANamePlain) {
   EXPECT_EQ(error_of_file("/srv", "db.gz"), "");
-  EXPECT_EQ(error_of_file("srv", "db.gz"), "directory path must be absolute: srv");
-  for (const std::string name : {"a/b", "..", "a..b", ".", ""}) {
-    EXPECT_EQ(
-        error_of_file("/srv", name),
-        "invalid file parameter: " + name + " (must be a simple filename without path separators)");
+  EXPECT_EQ(error_of_file("srv", "db.gz"), "dir: directory path must be absolute: srv");
+  for (const std::string name : {"a/b", "..", "a..b", "."}) {
+    EXPECT_EQ(error_of_file("/srv", name),
+              "name: invalid file parameter: " + name +
+                  " (must be a simple filename without path separators)");
   }
-  EXPECT_TRUE(error_of_file("/srv", "METADATA.json").starts_with("invalid file parameter: "));
+  EXPECT_TRUE(error_of_file("/srv", "METADATA.json").starts_with("name: invalid file parameter: "));
 }
 
 TEST(PlaceTest, IsShownAsUrl) {
@@ -158,7 +161,8 @@ TEST(RestoreConfigTest, ChoosesATime) {
 
 TEST(RestoreConfigTest, AcceptsDirectoriesAndRefusesZeroTimeout) {
   EXPECT_TRUE(RestoreConfig::parse(object(kFile)).ok());
-  EXPECT_EQ(error_of_restore(std::string(R"("timeout":"0s",)") + kS3), "invalid interval");
+  EXPECT_THAT(error_of_restore(std::string(R"("timeout":"0s",)") + kS3),
+              HasSubstr("invalid timeout"));
 }
 
 TEST(BackupConfigTest, OneFileWithAllKeysServesBothFlagsWithoutWarnings) {
@@ -173,22 +177,19 @@ TEST(BackupConfigTest, OneFileWithAllKeysServesBothFlagsWithoutWarnings) {
   EXPECT_THAT(log.lines(), IsEmpty());
 }
 
-TEST(BackupConfigTest, WarnsOfUnknownKeys) {
-  CapturedLog log;
-  EXPECT_EQ(error_of_backup(std::string(R"("interval":"1h","timestamps":true,)") + kS3), "");
-  EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","endpiont":"h"})"), "");
-  EXPECT_THAT(log.lines(),
-              ElementsAre(R"(WARNING: -auto-backup: the unknown key "timestamps" is ignored; )"
-                          R"(the closest known key is "timestamp")",
-                          R"(WARNING: -auto-restore, in sub: the unknown key "endpiont" is )"
-                          R"(ignored; the closest known key is "endpoint")"));
+TEST(BackupConfigTest, ReportsEveryMistake) {
+  EXPECT_THAT(
+      split_trimmed(error_of_backup(R"("interval":"","timestamps":true,"vacuum":1,"type":"s3",)"
+                                    R"("sub":{"bucket":"b","path":"p","endpiont":"h"})"),
+                    '\n'),
+      ElementsAre(HasSubstr("invalid interval"), HasSubstr("vacuum is not true or false"),
+                  HasSubstr(R"(unknown key "timestamps")"),
+                  HasSubstr(R"(sub: unknown key "endpiont")")));
 }
 
-TEST(BackupConfigTest, WarnsOfHalfAKey) {
-  CapturedLog log;
+TEST(BackupConfigTest, RefusesHalfAKey) {
   EXPECT_EQ(error_of_restore(R"("type":"s3","sub":{"bucket":"b","path":"p","access_key_id":"i"})"),
-            "");
-  EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("only one of access_key_id and")));
+            "either both access_key_id and secret_access_key must be set, or neither");
 }
 
 TEST(BackupConfigTest, RefusesKeysThatWouldHaveNoEffect) {
@@ -201,33 +202,29 @@ TEST(BackupConfigTest, RefusesKeysThatWouldHaveNoEffect) {
             "handover requires backup_at_stop");
 }
 
-TEST(BackupConfigTest, IgnoresInvalidKeysForEncryption) {
+TEST(BackupConfigTest, RefusesInvalidKeysForEncryption) {
   const auto s3 = [](const std::string& keys) {
-    const S3Config config = std::get<S3Config>(
-        BackupConfig::parse(R"({"type":"s3","interval":"1m","sub":{"bucket":"b","path":"p",)" +
-                            keys + "}}")
-            ->place);
-    return config.encryption + " " + config.kms_key_id;
+    return error_of_backup(R"("type":"s3","interval":"1m","sub":{"bucket":"b","path":"p",)" + keys +
+                           "}");
   };
-  EXPECT_EQ(s3(R"("server_side_encryption":"aws:kms:dsse","sse_kms_key_id":"k")"),
-            "aws:kms:dsse k");
-  EXPECT_EQ(s3(R"("server_side_encryption":"AES256","sse_kms_key_id":"k")"), "AES256 ");
-  EXPECT_EQ(s3(R"("server_side_encryption":"aws:kms","sse_kms_key_id":"k\n")"), "aws:kms ");
-  EXPECT_EQ(s3(R"("server_side_encryption":"aes256")"), " ");
-  EXPECT_EQ(s3(R"("server_side_encryption":true)"), " ");
+  EXPECT_EQ(s3(R"("server_side_encryption":"aws:kms:dsse","sse_kms_key_id":"k")"), "");
+  for (const char* keys : {R"("server_side_encryption":"AES256","sse_kms_key_id":"k")",
+                           R"("server_side_encryption":"aws:kms","sse_kms_key_id":"k\n")",
+                           R"("sse_kms_key_id":"k")"}) {
+    EXPECT_THAT(s3(keys), HasSubstr("sse_kms_key_id")) << keys;
+  }
+  EXPECT_THAT(s3(R"("server_side_encryption":"aes256")"), HasSubstr("must be AES256"));
   const auto gcs = [](const std::string& key) {
-    return std::get<GcsConfig>(
-               BackupConfig::parse(
-                   R"({"type":"gcs","interval":"1m","sub":{"bucket":"b","name":"n","credentials_path":"c","kms_key_name":")" +
-                   key + "\"}}")
-                   ->place)
-        .kms_key_name;
+    return error_of_backup(R"("type":"gcs","interval":"1m","sub":{"bucket":"b","name":"n",)"
+                           R"("credentials_path":"c","kms_key_name":")" +
+                           key + "\"}");
   };
   const std::string key = "projects/p/locations/l/keyRings/r/cryptoKeys/k";
-  EXPECT_EQ(gcs(key), key);
-  EXPECT_EQ(gcs(key + "/"), "");
-  EXPECT_EQ(gcs(key + "/cryptoKeyVersions/1"), "");
-  EXPECT_EQ(gcs("projects//locations/l/keyRings/r/cryptoKeys/k"), "");
+  EXPECT_EQ(gcs(key), "");
+  for (const std::string& wrong : {key + "/", key + "/cryptoKeyVersions/1",
+                                   std::string("projects//locations/l/keyRings/r/cryptoKeys/k")}) {
+    EXPECT_THAT(gcs(wrong), HasSubstr("kms_key_name must be")) << wrong;
+  }
 }
 
 std::string keeping(const std::string& keep) {

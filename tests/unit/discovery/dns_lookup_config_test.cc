@@ -14,7 +14,7 @@ TEST(DnsConfigTest, DefaultsAreTheNameAndOurOwnPort) {
 }
 
 TEST(DnsConfigTest, BothCanBeSet) {
-  const Result<DnsConfig> config = DnsConfig::parse(R"({"name":"db.local","port":1,"x":[]})", 4002);
+  const Result<DnsConfig> config = DnsConfig::parse(R"({"name":"db.local","port":1,"#":[]})", 4002);
   EXPECT_EQ(config->name, "db.local");
   EXPECT_EQ(config->port, 1);
 }

@@ -127,7 +127,8 @@ TEST_F(StoreAccessTest, InvalidCertificateFilesAreRefused) {
   EXPECT_TRUE(write_tls(R"("ca_pem":"Zm9v")").starts_with("create Consul config: "));
   // Without TLS, certificates are not needed.
   consul_ = std::make_unique<ConsulStandIn>();
-  EXPECT_EQ(write(R"(,"tls_config":{"ca_path":"/empty"})"), "ok");
+  EXPECT_EQ(write(R"(,"scheme":"http","tls_config":{"ca_path":"/empty"})"), "ok");
+  EXPECT_TRUE(open(R"(,"tls_config":{"ca_path":"/empty"})").status().text().contains("scheme"));
 }
 
 TEST_F(StoreAccessTest, MistakesAreNamedWithTheStore) {

@@ -39,11 +39,11 @@ TEST(JobTest, ErrorNamesTheJobAndTheKey) {
            {R"("every": "1s")", "sql"},
            {R"("every": "999ms")", "every"},
            {R"("every": 60)", "every"},
-           {R"("every": "1s", "every": "2s")", "every"},
            {R"("offset": "-1h")", "offset"},
            {R"("timeout": "0s")", "timeout"},
            {R"("repeat": "true")", "repeat"},
-           {R"("cron": "* * * * *")", "cron"},
+           {R"("sql": "DELETE FORM t")", "sql"},
+           {R"("sql": ["DELETE FROM t", "VACUUM"])", "sql"},
            {R"("sql": [])", "sql"},
            {R"("sql": "-- nothing")", "sql"},
            {R"("sql": [["DELETE FROM t WHERE a = ?", 1]])", "sql"},
@@ -55,6 +55,12 @@ TEST(JobTest, ErrorNamesTheJobAndTheKey) {
                 HasSubstr(R"(job "a": key ")" + key))
         << members;
   }
+  const std::string job = R"([{"name": "a", "every": "1s", "sql": "SELECT 1", )";
+  EXPECT_THAT(parse_jobs(job + R"("cron": "*"}])").status().text(),
+              HasSubstr(R"(job "a": unknown key "cron")"));
+  EXPECT_THAT(parse_jobs(job + R"("every": "2s"}])").status().text(),
+              HasSubstr(R"(job "a": the key "every" is repeated)"));
+  EXPECT_TRUE(parse_jobs(job + R"("comment": "why"}])").ok());
   EXPECT_THAT(parse_jobs(R"([{"name": "a b"}])").status().text(),
               HasSubstr(R"(job 1: key "name")"));
   EXPECT_THAT(parse_jobs("{}").status().text(), HasSubstr("must be a list"));

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include "common/json/config.h"
-#include "fakes/captured_log.h"
 
 namespace rqlite {
 namespace {
@@ -91,7 +90,7 @@ TEST(ConfigObjectTest, NonObjectIsRefused) {
   EXPECT_FALSE(ConfigObject::parse("{} {}").ok());
 }
 
-TEST(ConfigObjectTest, WarnsOfKeysThatNobodyAskedFor) {
+TEST(ConfigObjectTest, KeysThatNobodyAskedForAreMistakes) {
   const Result<ConfigObject> object = ConfigObject::parse(
       R"({"Keep":1,"timestamps":true,"old":null,"sub":{"bucket":"b","path":"p","regi\non":"r"}})");
   std::string text;
@@ -100,13 +99,30 @@ TEST(ConfigObjectTest, WarnsOfKeysThatNobodyAskedFor) {
   object->allow({"old"});
   EXPECT_TRUE(object->object("sub")->read("bucket", text).ok());
   object->object("sub")->allow({"path", "region"});
-  CapturedLog log;
-  object->warn_of_unknown_keys("file");
-  EXPECT_THAT(log.lines(),
-              ::testing::ElementsAre(R"(WARNING: file: the unknown key "timestamps" is ignored; )"
-                                     R"(the closest known key is "timestamp")",
-                                     R"(WARNING: file, in sub: the unknown key "regi\non" is )"
-                                     R"(ignored; the closest known key is "region")"));
+  EXPECT_EQ(
+      object->check_keys().text(),
+      R"(unknown key "timestamps": correct or remove it; the closest known key is "timestamp")"
+      "\n"
+      R"(sub: unknown key "regi\non": correct or remove it; the closest known key is "region")");
+}
+
+TEST(ConfigObjectTest, CommentsAndNullsAreNoMistakes) {
+  EXPECT_TRUE(parse_object(R"({"_a":1,"#":"x","//":"x","//":"y","Comment":"x","old":null})")
+                  .check_keys()
+                  .ok());
+}
+
+TEST(ConfigObjectTest, RepeatedKeyIsAMistake) {
+  const ConfigObject object = parse_object(R"({"keep":1,"Keep":2})");
+  object.allow({"keep"});
+  EXPECT_EQ(object.check_keys().text(), R"(the key "Keep" is repeated: remove one of the two)");
+}
+
+TEST(ConfigObjectTest, ProtectionMayBeAbsentButNotEmpty) {
+  std::string filter;
+  EXPECT_TRUE(parse_object(R"({"filter":null})").read_protection("filter", filter).ok());
+  EXPECT_EQ(parse_object(R"({"filter":""})").read_protection("filter", filter).text(),
+            "filter is empty: give it a value, or remove the key");
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ std::string refusal_of(const char* json) {
 TEST(PeersFileTest, NamesMembersAndWhetherTheyVote) {
   const auto peers = parse_peers_file(
       R"([{"id":"1","address":"10.1.0.1:4002","non_voter":false},
-          {"id":"2","address":"10.1.0.2:4002","color":"red"},
+          {"id":"2","address":"10.1.0.2:4002","comment":"b"},
           {"id":"3","address":"[::1]:4002","non_voter":true}])");
   ASSERT_TRUE(peers.ok());
   ASSERT_EQ(peers->size(), 3u);

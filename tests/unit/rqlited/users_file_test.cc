@@ -63,7 +63,7 @@ TEST_F(UsersFileTest, EachChangeThatCannotBeUsedIsToldOnce) {
     write("[" + std::string(static_cast<std::size_t>(i), ' '));
     for (int look = 0; look < 3; look++) EXPECT_EQ(file_.look(false), nullptr);
     const std::string column = std::to_string(i + 2);
-    EXPECT_EQ(log_.lines(), Lines{stays_ + "invalid JSON: line 1, column " + column +
+    EXPECT_EQ(log_.lines(), Lines{stays_ + "/users: invalid JSON: line 1, column " + column +
                                   ": the text ends too soon"});
   }
   write(users("new"));
@@ -87,15 +87,15 @@ TEST_F(UsersFileTest, RequestedReloadIsAlwaysLogged) {
   write("[5]");
   EXPECT_EQ(file_.look(false), nullptr);
   EXPECT_EQ(file_.look(true), nullptr);
-  EXPECT_EQ(log_.lines(), Lines(2, stays_ + "entry 1: is not an object"));
+  EXPECT_EQ(log_.lines(), Lines(2, stays_ + "/users: entry 1: is not an object"));
 }
 
 TEST_F(UsersFileTest, APermissionThatIsMisspelledIsNamed) {
   write(R"([{"username": "bob", "perms": ["query", "exceute"]}])");
   EXPECT_NE(file_.look(false), nullptr);
   EXPECT_EQ(log_.lines(),
-            (Lines{"WARNING: /users gives \"bob\" the unknown permission \"exceute\", which is "
-                   "ignored",
+            (Lines{"WARNING: /users, user \"bob\": perms has the unknown permission \"exceute\", "
+                   "which allows nothing: correct or remove it",
                    reloaded_}));
 }
 
