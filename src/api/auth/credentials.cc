@@ -62,7 +62,8 @@ Credentials::Credentials(const std::vector<UserEntry>& entries)
   for (const UserEntry& entry : entries) {
     if (entry.is_pattern) continue;
     User user = make_user(entry);
-    user.is_shut_out = !entry.names_permissions && patterns_.find(entry.user) != nullptr;
+    user.is_shut_out =
+        entry.is_shut_out || (!entry.names_permissions && patterns_.find(entry.user) != nullptr);
     std::size_t in_clear = 0;
     for (const std::optional<std::string>& password : {entry.password, entry.second_password}) {
       if (password && bcrypt_cost(*password) != 0) {

@@ -89,6 +89,14 @@ TEST_F(PatternTest, EntryWithoutPermissionsShutsOutEvenFromTheRightsOfEverybody)
   EXPECT_THAT(warnings_, ElementsAre("this user has no permissions"));
 }
 
+TEST_F(PatternTest, RepeatedNameIsShutOutAndRepeatedPatternIsRefused) {
+  const std::string bob = R"("username": "bob", )" + inserts_into("b");
+  load({bob, bob, R"("username": "*", )" + inserts_into("all")});
+  EXPECT_EQ(access("bob"), "the token's user has no permissions");
+  load({sensors_, sensors_});
+  EXPECT_THAT(error_, HasSubstr("entries 1 and 2 have the same name"));
+}
+
 TEST_F(PatternTest, LookupsByNameFindThePattern) {
   load({sensors_ + R"(, "max_seconds": 2)", R"("username": "sensor-17", "perms": [])"});
   EXPECT_EQ(credentials_->time_limit_of("sensor-1"), std::chrono::seconds(2));
