@@ -213,7 +213,6 @@ Status run_on_storage(const Options& options, history::Progress& progress, Scree
   FileSystem& files = posix_file_system();
   const auto config = backup::read_offline_config(options.source, files, process_environment());
   if (!config.ok()) return config.error();
-  RETURN_IF_ERROR(backup::check_credentials(config->place, files));
   // The storage would create a directory that is missing.
   if (const auto* directory = std::get_if<backup::DirectoryConfig>(&config->place)) {
     RETURN_IF_ERROR(files.stamp(directory->dir).status());

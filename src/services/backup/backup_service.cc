@@ -8,7 +8,6 @@
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "services/backup/directory_storage.h"
-#include "services/backup/google_token.h"
 
 namespace rqlite::backup {
 namespace {
@@ -21,11 +20,6 @@ constexpr Nanos kWatchArchiveEvery = std::chrono::milliseconds(200);
 constexpr Nanos kWatchLastBackupEvery = std::chrono::milliseconds(20);
 
 }  // namespace
-
-Status check_credentials(const Place& place, FileSystem& files) {
-  const auto* gcs = std::get_if<GcsConfig>(&place);
-  return gcs == nullptr ? Status() : ServiceAccount::read(files, gcs->credentials_path).status();
-}
 
 BackupService::BackupService(BackupConfig config, std::unique_ptr<Database> database,
                              const Dependencies& deps)
@@ -49,7 +43,7 @@ BackupService::BackupService(BackupConfig config, std::unique_ptr<Database> data
   const Status usable =
       directory != nullptr
           ? DirectoryStorage(*directory, {files, clock_, pause_, deps.storage.owner}).prepare()
-          : check_credentials(config_.place, files);
+          : Status();
   if (!usable.ok()) {
     warn("uploader", "cannot store backups in {} until this is corrected: {}",
          text_of(config_.place), usable.text());

@@ -20,9 +20,6 @@
 
 namespace rqlite::backup {
 
-// An error if a file with credentials that `place` names cannot be used now.
-Status check_credentials(const Place& place, FileSystem& files);
-
 // Makes the automatic backups of a node.
 //
 // Threads: its own, "backup", of low priority; report() from any. stop() interrupts an upload.

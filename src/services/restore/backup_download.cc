@@ -47,9 +47,6 @@ Status BackupDownload::run(const TakeOver& take_over) {
   FileSystem& files = context_.files;
   const std::string place = text_of(config_.place);
   const TimePoint began = context_.clock.now();
-  if (const Status usable = backup::check_credentials(config_.place, files); !usable.ok()) {
-    return usable.with_context("failed to create storage client");
-  }
   RETURN_IF_ERROR(files.make_directories(parent_directory(path_)));
   RETURN_IF_ERROR(files.remove(keys_path(path_)));  // of an earlier attempt
   const std::string part = path_ + ".part";
