@@ -16,6 +16,7 @@
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "common/base/random.h"
+#include "common/json/mistakes.h"
 #include "common/net/client.h"
 #include "common/net/tls_context.h"
 #include "rqlited/flags/node_options.h"
@@ -35,7 +36,8 @@ Result<std::unique_ptr<Discovery>> Discovery::open(const Options& options, raft:
   const auto unusable = [&](const Status& why) {
     const std::string more =
         discovery::no_such_file(options.disco_config, posix_file_system(), environment);
-    return more.empty() ? why : Status(why.code(), why.text() + "; " + more);
+    if (!more.empty()) return Status(why.code(), why.text() + "; " + more);
+    return options.disco_config.contains('{') ? why : mistakes_in(options.disco_config, why);
   };
   std::unique_ptr<Discovery> made(new Discovery());
   log("rqlited", "discovery mode: {}", options.disco_mode);
