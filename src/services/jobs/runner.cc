@@ -36,6 +36,15 @@ Status add_run(const command::RequestResult& run, Schedule::Outcome& to) {
   return {};
 }
 
+// SQLite would take a misspelt name in double quotes for a string, so that a condition could match
+// all rows. The schema may have changed since the last check, unless no reader is free to tell.
+Status check_may_run(const Schedule::State& state, replica::Database& database) {
+  const std::optional<execution::ReaderPool::Reader> reader = database.try_reader();
+  const std::string mistake =
+      reader ? find_mistake(state.job, reader->connection()) : state.mistake;
+  return mistake.empty() ? Status() : invalid(mistake);
+}
+
 }  // namespace
 
 Runner::Runner(const Clock& clock)
@@ -88,6 +97,10 @@ Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
     if (!next) return schedule_.time_to_wait();
   }
   const Job& job = next->job;
+  if (const Status allowed = check_may_run(*next, store.database()); !allowed.ok()) {
+    finish(job, {.status = allowed, .runs = 0});
+    return Nanos::zero();
+  }
   const TimePoint began = clock_.now();
   const Nanos batches_before = store.time_of_batches();
   using Response = Result<requests::Requests::Response>;
@@ -116,13 +129,17 @@ Nanos Runner::run_next(replica::Store& store, requests::Requests& requests) {
   }
   outcome.elapsed = clock_.now() - began;
   outcome.batches_took = store.time_of_batches() - batches_before;
+  finish(job, outcome);
+  return Nanos::zero();
+}
+
+void Runner::finish(const Job& job, const Schedule::Outcome& outcome) {
   if (!outcome.status.ok()) failures_.count(fmt::format("{}: {}", job.name, outcome.status.text()));
   MutexLock lock(mutex_);
   if (schedule_.note_runs(job.name, outcome) && clock_.now() >= warn_at_) {
     warn_at_ = clock_.now() + std::chrono::minutes(10);
     warn("store", R"(job "{}": {})", job.name, kIsBehind);
   }
-  return Nanos::zero();
 }
 
 }  // namespace rqlite::jobs

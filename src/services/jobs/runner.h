@@ -51,6 +51,7 @@ class Runner {
  private:
   // Returns how long to sleep afterwards.
   Nanos run_next(replica::Store& store, requests::Requests& requests) EXCLUDES(mutex_);
+  void finish(const Job& job, const Schedule::Outcome& outcome) EXCLUDES(mutex_);
 
   const Clock& clock_;
   const std::shared_ptr<Pause> pause_;

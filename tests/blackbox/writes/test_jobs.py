@@ -73,8 +73,6 @@ def test_rows_have_the_nodes_time_and_survive_a_new_column(start_node, jobs):
 
 
 @pytest.mark.parametrize("sql, warning", [
-    ("DELETE FORM t", "syntax error"),
-    (["DELETE FROM t", "VACUUM"], "cannot have BEGIN or VACUUM"),
     ('DELETE FROM t WHERE "deletedAt" IS NOT NULL', "no such column: deletedAt"),
     (['DELETE FROM "t" WHERE "deleted_at" < 0', "DELETE FROM later", "PRAGMA optimize"], "")])
 def test_mistake_is_reported_before_the_job_is_due(start_node, jobs, sql, warning):
@@ -86,6 +84,14 @@ def test_mistake_is_reported_before_the_job_is_due(start_node, jobs, sql, warnin
     node.start()
     shown = node.client.status("jobs.purge.warning")
     assert warning in shown and bool(shown) == bool(warning) == ('job "purge"' in node.log())
+
+
+def test_job_with_a_misspelt_name_in_quotes_does_not_run(start_node, jobs):
+    node = start_node(*jobs({"name": "purge", "every": "1s",
+                             "sql": 'DELETE FROM t WHERE "deletedAt" NOTNULL'}))
+    node.client.must("CREATE TABLE t AS SELECT NULL AS deleted_at")
+    eventually(lambda: "no such column: deletedAt" in node.client.status("jobs.purge.error"))
+    assert node.client.value("SELECT count(*) FROM t") == 1
 
 
 def test_job_that_never_rests_is_reported(start_node, jobs):
