@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: docker-entrypoint.sh run | <flags of rqlited> | <another command>
+# Usage: docker-entrypoint.sh [run] [flags of rqlited] | <another command>
 #
 # Starts rqlited as the environment says, with further flags, or runs another command as it is.
 # docs/operations/install.md lists the variables.
@@ -52,7 +52,7 @@ if [ -n "${CUSTOM_SQLITE_EXTENSIONS_PATH:-}" ]; then
 fi
 
 case ${1:-run} in
-  run) set -- ;;
+  run) [ $# = 0 ] || shift ;;
   -*) ;;
   *) exec "$@" ;;
 esac
@@ -102,7 +102,11 @@ if is_open -http-addr HTTP_ADDR "$@"; then
   set -- "-http-addr=${HTTP_ADDR:-0.0.0.0:4001}" "$@"
 fi
 if [ -n "${ENABLE_FK:-}" ] && ! is_given -fk "$@"; then
-  set -- -fk "$@"
+  # Any other text turns the checks on, as in rqlite's image.
+  case $ENABLE_FK in
+    0 | [Ff] | [Ff][Aa][Ll][Ss][Ee] | [Nn] | [Nn][Oo] | [Oo][Ff][Ff]) set -- -fk=false "$@" ;;
+    *) set -- -fk "$@" ;;
+  esac
 fi
 if [ -n "$extensions" ]; then
   set -- "-extensions-path=$extensions" "$@"

@@ -124,9 +124,16 @@ def test_extensions_flag_and_variable_exclude_each_other(entrypoint, variable):
         1, [f"Setting both -extensions-path and {variable} is not allowed"])
 
 
-def test_enable_fk_accepts_any_nonempty_text(entrypoint):
-    assert "-fk" in flags(entrypoint("run", ENABLE_FK="no"))[0]
+def test_enable_fk_is_on_unless_its_text_says_no(entrypoint):
+    for text in "true", "1", "enabled":
+        assert flags(entrypoint("run", ENABLE_FK=text))[0]["-fk"] == ""
+    for text in "false", "False", "0", "no", "OFF":
+        assert flags(entrypoint("run", ENABLE_FK=text))[0]["-fk"] == "false"
     assert "-fk" not in flags(entrypoint("run", ENABLE_FK=""))[0]
+
+
+def test_flags_after_run_are_kept(entrypoint):
+    assert flags(entrypoint("run", "-auth=users.json"))[0] == {**DEFAULTS, "-auth": "users.json"}
 
 
 def test_start_delay_applies_to_every_command(entrypoint):
