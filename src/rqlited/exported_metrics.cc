@@ -3,9 +3,24 @@
 #include <utility>
 
 #include "common/base/duration.h"
+#include "common/base/file_system.h"
+#include "common/net/tls_context.h"
 #include "rqlited/version.h"
 
 namespace rqlite::rqlited {
+
+Status check_otlp_files(const Options& options, const Clock& clock) {
+  const bool has_pair = !options.otlp_cert.empty() && !options.otlp_key.empty();
+  if (options.otlp_ca_cert.empty() && !has_pair) return {};
+  const net::TlsDialer::Options tls{.certificate_file = has_pair ? options.otlp_cert : "",
+                                    .key_file = has_pair ? options.otlp_key : "",
+                                    .ca_file = options.otlp_ca_cert,
+                                    .server_name = "",
+                                    .component = "otlp-metrics"};
+  return net::TlsDialer::open(tls, posix_file_system(), clock)
+      .status()
+      .with_context("cannot use -otlp-ca-cert, -otlp-cert or -otlp-key");
+}
 
 ExportedMetrics::ExportedMetrics(const Options& options, const Clock& clock)
     : options_(options), clock_(clock), created_at_(clock.wall_now()) {}

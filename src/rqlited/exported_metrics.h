@@ -7,10 +7,15 @@
 #include "api/monitoring/writers.h"
 #include "api/otlp/exporter.h"
 #include "common/base/clock.h"
+#include "common/base/status.h"
 #include "common/json/json_tree.h"
 #include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
+
+// Fails if a certificate or the key for the collector cannot be used. The exporter itself reads
+// them only when it connects.
+Status check_otlp_files(const Options& options, const Clock& clock);
 
 // -otlp-endpoint. Without it, all methods do nothing.
 //

@@ -18,6 +18,9 @@
 #include "common/base/fold.h"
 #include "common/base/log.h"
 #include "common/base/secrets.h"
+#include "common/base/text.h"
+#include "rqlited/check_command.h"
+#include "rqlited/exported_metrics.h"
 #include "rqlited/flags/help.h"
 #include "rqlited/flags/options.h"
 #include "rqlited/flags/settings.h"
@@ -139,10 +142,12 @@ void say_hello(const std::vector<std::string>& arguments, const CommandLine& lin
     log("rqlited", "setting {}", without_url_paths(text));
   }
   for (const std::string& text : line.notices) log("rqlited", "{}", text);
-  for (const std::string& name : line.unknown_variables) {
-    warn("rqlited", "the environment variable {} is ignored: there is no such flag", name);
-  }
   for (const std::string& text : line.options.warnings()) warn("rqlited", "{}", text);
+}
+
+// Mistakes in settings come as one line each.
+void say_failed(const Status& status) {
+  for (const std::string_view line : split_trimmed(status.text(), '\n')) log("rqlited", "{}", line);
 }
 
 void tune_allocator() {
@@ -168,6 +173,7 @@ int run(const std::vector<std::string>& arguments) {
   }
   const CommandLine line = parse_command_line({arguments.begin() + 1, arguments.end()},
                                               version_text(), own_environment());
+  if (line.is_check) return run_check_command(line, system_clock());
   if (!line.run) {
     const bool is_shown = isatty(STDERR_FILENO) == 1;
     std::fputs((is_shown ? fold_indented_lines(line.output) : line.output).c_str(), stderr);
@@ -175,6 +181,10 @@ int run(const std::vector<std::string>& arguments) {
   }
   const sigset_t all_signals = block_hangup_too(signals, line.options);
   say_hello(arguments, line);
+  if (const Status usable = check_otlp_files(line.options, system_clock()); !usable.ok()) {
+    say_failed(usable);
+    return 1;
+  }
   keep_private(line.options.data_directory);
   std::optional<Node> node(line.options);
   const auto stop_is_wanted = [] {
@@ -197,7 +207,7 @@ int run(const std::vector<std::string>& arguments) {
       hear_further(signals);
       // The node may have served clients for long, as a member does while it looks for others.
       node->stop(was_told);
-      log("rqlited", "{}", status.text());
+      say_failed(status);
       return 1;
     }
     if (serve_until_stop(*node, all_signals, stop_is_wanted)) break;

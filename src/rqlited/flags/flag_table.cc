@@ -4,6 +4,9 @@ namespace rqlite::rqlited {
 
 void declare_flags(Flags& flags, Options& options) {
   flags.add("version", &options.version, "Show version information and exit");
+  flags.add("check", &options.check,
+            "Report every mistake in the flags, the environment variables and the files that they "
+            "name, and exit. Opens neither the data directory nor a port");
   flags.add("config", &options.config,
             "File with more flags, one \"name = value\" per line. Environment variables such as "
             "RQLITED_HTTP_ADDR override it, and command-line flags override both");
@@ -34,9 +37,9 @@ void declare_flags(Flags& flags, Options& options) {
             "PEM file with the certificate of the HTTP API. With -http-key, the API is HTTPS");
   flags.add("http-key", &options.http_key, "PEM file with the private key of -http-cert");
   flags.add("http-ca-cert", &options.http_ca_cert,
-            "PEM file with the CAs that verify client certificates. If not set, the system CAs");
+            "PEM file with the CAs that verify client certificates. Requires -http-verify-client");
   flags.add("http-verify-client", &options.http_verify_client,
-            "Refuse HTTPS clients without a trusted certificate");
+            "Refuse HTTPS clients without a certificate from a CA of -http-ca-cert");
   flags.add("http-verify-common-name", &options.http_verify_common_name,
             "Common name required in the certificate of an HTTPS client");
   flags.add("raft-addr", &options.raft_addr, "Raft address to bind, host:port");
@@ -51,7 +54,7 @@ void declare_flags(Flags& flags, Options& options) {
       "PEM file with the CAs that verify other nodes' certificates. If not set, the system CAs");
   flags.add("node-no-verify", &options.node_no_verify, "Accept any certificate from other nodes");
   flags.add("node-verify-client", &options.node_verify_client,
-            "Refuse nodes that connect without a trusted certificate");
+            "Refuse nodes that connect without a certificate from a CA of -node-ca-cert");
   flags.add("node-verify-server-name", &options.node_verify_server_name,
             "Host name required in other nodes' certificates. If not set, the host that this node "
             "connects to");

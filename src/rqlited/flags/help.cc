@@ -34,7 +34,7 @@ struct FlagGroup {
 
 // A flag belongs to the first group that has a prefix of its name, or else to the last group.
 constexpr std::array kFlagGroups{
-    FlagGroup{"Basics", "config version database node-id http-ad raft-ad ",
+    FlagGroup{"Basics", "check config version database node-id http-ad raft-ad ",
               "-node-id 1 -http-addr 10.0.0.1:4001 -raft-addr 10.0.0.1:4002"},
     FlagGroup{"Joining and bootstrapping a cluster", "join bootstrap disco raft-non-voter ",
               "-bootstrap-expect 3 -join db1:4002,db2:4002,db3:4002"},

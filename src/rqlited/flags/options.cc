@@ -17,6 +17,7 @@
 #include "common/base/text.h"
 #include "rqlited/flags/flag_table.h"
 #include "rqlited/flags/help.h"
+#include "rqlited/flags/protective.h"
 #include "rqlited/flags/query_log.h"
 #include "rqlited/flags/settings.h"
 #include "rqlited/process_status.h"
@@ -42,6 +43,10 @@ bool is_unspecified(const std::string& host) { return host == "0.0.0.0" || host 
 // Whether a header with this value stays one line.
 bool is_header_value(const std::string& text) {
   return std::none_of(text.begin(), text.end(), is_ascii_control);
+}
+
+void note(Mistakes& mistakes, const std::optional<std::string>& wrong) {
+  if (wrong) mistakes.add(invalid(*wrong));
 }
 
 // A node's founding record has room for this many.
@@ -123,20 +128,19 @@ std::optional<std::string> read_history_flags(const Flags& flags, Options& optio
   return "-history must be 0, or a duration such as 7d or 12h, up to 36500d";
 }
 
-// An empty value usually comes from a script with an unset variable, and whoever gives one of these
-// flags wants protection.
-std::optional<std::string> validate_protection(const Flags& flags) {
-  constexpr std::string_view kProtecting[] = {
-      "auth",      "auth-jwt-key-file", "auto-backup-recipient",   "http-ca-cert",
-      "http-cert", "http-key",          "http-verify-common-name", "node-ca-cert",
-      "node-cert", "node-key",          "node-verify-common-name"};
+void validate_protection(const Flags& flags, Mistakes& mistakes) {
   for (const Flags::Setting& setting : flags.settings()) {
-    if (setting.value.empty() && std::ranges::count(kProtecting, setting.name) != 0) {
-      return "-" + setting.name +
-             " must not be empty: leave it out to run this node without that protection";
-    }
+    if (!setting.value.empty() || !is_protective(setting.name)) continue;
+    // The empty value of a switch or a number is reported already.
+    const auto names_it = [&](const std::string& text) {
+      return text.starts_with(setting.source + ": ");
+    };
+    if (std::ranges::any_of(mistakes.texts(), names_it)) continue;
+    const std::string place = setting.source == "the command line" ? "" : setting.source;
+    mistakes.add(place, invalid("-" + setting.name +
+                                " must not be empty: leave it out to run this node without that "
+                                "protection"));
   }
-  return std::nullopt;
 }
 
 // A private key must be refused here, before the settings are logged.
@@ -164,7 +168,7 @@ bool repeats_recipient(const std::vector<std::string>& arguments) {
          }) > 1;
 }
 
-std::optional<std::string> validate_times(const Options& options) {
+void validate_times(const Options& options, Mistakes& mistakes) {
   for (const auto& [name, time, may_be_zero] :
        {std::tuple("write-queue-timeout", options.queue_timeout, true),
         {"write-queue-drain-timeout", options.queue_drain_timeout, true},
@@ -178,43 +182,15 @@ std::optional<std::string> validate_times(const Options& options) {
         {"auto-optimize-int", options.auto_optimize_int, true},
         {"raft-scrub-int", options.raft_scrub_int, true}}) {
     if (time.count() > 0 || (may_be_zero && time.count() == 0)) continue;
-    return fmt::format("-{} must {}", name, may_be_zero ? "not be negative" : "be positive");
+    note(mistakes,
+         fmt::format("-{} must {}", name, may_be_zero ? "not be negative" : "be positive"));
   }
-  return std::nullopt;
 }
 
-// Returns the first error, in the order that users of rqlite know.
-std::optional<std::string> validate(const Options& options) {
+// Returns only the first error, because the advertised addresses may be copies of the others.
+std::optional<std::string> validate_addresses(const Options& options) {
   std::string host;
   std::string port;
-  if (options.data_directory.empty()) return "data directory path is required";
-  if (options.database.empty() || options.database.size() > 63 ||
-      options.database.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") !=
-          std::string::npos) {
-    return "-database must have 1 to 63 characters of a-z, 0-9, - and _";
-  }
-  if (!options.extensions().empty() && is_static_program()) {
-    return "-extensions-path cannot be used: this is the static build of rqlited, which cannot "
-           "load extensions. All other packages can; they need glibc 2.28 or newer";
-  }
-  for (const std::string& path : options.extensions()) {
-    const Result<FileSystem::Kind> kind = posix_file_system().kind(path);
-    if (kind.ok() && *kind == FileSystem::Kind::kNothing) {
-      return "extension path does not exist: " + path;
-    }
-  }
-  if (options.http_cert.empty() != options.http_key.empty()) {
-    return "either both -http-cert and -http-key must be set, or neither";
-  }
-  if (options.node_cert.empty() != options.node_key.empty()) {
-    return "either both -node-cert and -node-key must be set, or neither";
-  }
-  if (!options.http_verify_common_name.empty() && !options.http_verify_client) {
-    return "-http-verify-common-name requires -http-verify-client";
-  }
-  if (!options.node_verify_common_name.empty() && !options.node_verify_client) {
-    return "-node-verify-common-name requires -node-verify-client";
-  }
   if (options.raft_addr == options.http_addr) return "HTTP and Raft addresses must differ";
   if (starts_ignoring_case(options.http_addr, "http") ||
       starts_ignoring_case(options.http_adv_addr, "http")) {
@@ -243,72 +219,144 @@ std::optional<std::string> validate(const Options& options) {
   if (options.http_adv_addr == options.raft_adv_addr) {
     return "advertised HTTP and Raft addresses must differ";
   }
+  return std::nullopt;
+}
+
+// Refuses flags that ask for something that the node would not do without another flag.
+void validate_intentions(const Options& options, Mistakes& mistakes) {
+  if (!options.http_cert.empty() && !options.http_ca_cert.empty() && !options.http_verify_client) {
+    note(mistakes,
+         "-http-ca-cert requires -http-verify-client: set that to refuse clients without a "
+         "certificate, or leave -http-ca-cert out");
+  }
+  // The system's CAs would admit anyone who has a certificate from a public one. -node-ca-cert
+  // alone does have an effect: it verifies the nodes to which this one connects.
+  for (const auto& [port, is_unsafe] :
+       {std::pair("http", options.http_verify_client && !options.http_cert.empty() &&
+                              options.http_ca_cert.empty()),
+        {"node", options.node_verify_client && !options.node_cert.empty() &&
+                     options.node_ca_cert.empty()}}) {
+    if (!is_unsafe) continue;
+    note(mistakes, fmt::format("-{0}-verify-client requires -{0}-ca-cert: name the file with the "
+                               "CAs whose certificates may connect",
+                               port));
+  }
+  if (!options.node_verify_server_name.empty() && options.node_cert.empty()) {
+    note(mistakes, "-node-verify-server-name requires -node-cert and -node-key");
+  }
+  if (!options.join_as.empty() && options.auth.empty()) {
+    note(mistakes, "-join-as requires -auth, which has the password of that user");
+  }
+  if (options.bootstrap_expect > 1 && options.is_alone()) {
+    note(mistakes,
+         "-bootstrap-expect requires -join or -disco-mode, to find the other nodes. For a single "
+         "node, leave it out");
+  }
+}
+
+// Adds the mistakes in the order that users of rqlite know.
+void validate(const Options& options, Mistakes& mistakes) {
+  std::string host;
+  std::string port;
+  if (options.data_directory.empty() && !options.check)
+    note(mistakes, "data directory path is required");
+  if (options.database.empty() || options.database.size() > 63 ||
+      options.database.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") !=
+          std::string::npos) {
+    note(mistakes, "-database must have 1 to 63 characters of a-z, 0-9, - and _");
+  }
+  if (!options.extensions().empty() && is_static_program()) {
+    note(mistakes,
+         "-extensions-path cannot be used: this is the static build of rqlited, which cannot "
+         "load extensions. All other packages can; they need glibc 2.28 or newer");
+  }
+  for (const std::string& path : options.extensions()) {
+    const Result<FileSystem::Kind> kind = posix_file_system().kind(path);
+    if (kind.ok() && *kind == FileSystem::Kind::kNothing) {
+      note(mistakes, "extension path does not exist: " + path);
+    }
+  }
+  if (options.http_cert.empty() != options.http_key.empty()) {
+    note(mistakes, "either both -http-cert and -http-key must be set, or neither");
+  }
+  if (options.node_cert.empty() != options.node_key.empty()) {
+    note(mistakes, "either both -node-cert and -node-key must be set, or neither");
+  }
+  if (!options.http_verify_common_name.empty() && !options.http_verify_client) {
+    note(mistakes, "-http-verify-common-name requires -http-verify-client");
+  }
+  if (!options.node_verify_common_name.empty() && !options.node_verify_client) {
+    note(mistakes, "-node-verify-common-name requires -node-verify-client");
+  }
+  note(mistakes, validate_addresses(options));
   if (options.bootstrap_expect > 0 && options.raft_non_voter) {
-    return "bootstrapping only applicable to voting nodes";
+    note(mistakes, "bootstrapping only applicable to voting nodes");
   }
   for (const std::string& address : options.join()) {
-    if (!split_address(address, host, port)) return address + " is an invalid join address";
+    if (!split_address(address, host, port))
+      note(mistakes, address + " is an invalid join address");
     if (options.bootstrap_expect == 0 &&
         (address == options.raft_adv_addr || address == options.raft_addr)) {
-      return "node cannot join with itself unless bootstrapping";
+      note(mistakes, "node cannot join with itself unless bootstrapping");
     }
   }
   if (!options.auto_restore.empty() && !options.join_text.empty() &&
       options.bootstrap_expect == 0) {
-    return "auto-restoring cannot be used when joining a cluster";
+    note(mistakes, "auto-restoring cannot be used when joining a cluster");
   }
   if (!options.disco_mode.empty() && !options.join_text.empty()) {
-    return "disco mode cannot be used when also explicitly joining a cluster";
+    note(mistakes, "disco mode cannot be used when also explicitly joining a cluster");
   }
-  if (std::optional<std::string> wrong = validate_discovery(options)) return wrong;
-  if (std::optional<std::string> wrong = validate_otlp(options)) return wrong;
+  note(mistakes, validate_discovery(options));
+  note(mistakes, validate_otlp(options));
   if (options.auth_jwt_require_user &&
       (options.auth.empty() || options.auth_jwt_key_file.empty())) {
-    return "-auth-jwt-require-user requires -auth and -auth-jwt-key-file";
+    note(mistakes, "-auth-jwt-require-user requires -auth and -auth-jwt-key-file");
   }
-  if (std::optional<std::string> wrong = validate_backup_keys(options)) return wrong;
-  if (options.bootstrap_expect < 0) return "-bootstrap-expect must not be negative";
+  note(mistakes, validate_backup_keys(options));
+  if (options.bootstrap_expect < 0) note(mistakes, "-bootstrap-expect must not be negative");
   if (options.bootstrap_expect > kFoundersMax) {
-    return "-bootstrap-expect must not be more than " + std::to_string(kFoundersMax);
+    note(mistakes, "-bootstrap-expect must not be more than " + std::to_string(kFoundersMax));
   }
   if (options.bootstrap_expect_timeout <= Options::Duration::zero()) {
-    return "-bootstrap-expect-timeout must be greater than 0";
+    note(mistakes, "-bootstrap-expect-timeout must be greater than 0");
   }
-  if (!is_header_value(options.raft_adv_addr)) return "raft advertised address not valid";
+  if (!is_header_value(options.raft_adv_addr)) note(mistakes, "raft advertised address not valid");
   if (options.http_cert.empty() && (!options.http_ca_cert.empty() || options.http_verify_client)) {
-    return "-http-ca-cert and -http-verify-client require -http-cert and -http-key";
+    note(mistakes, "-http-ca-cert and -http-verify-client require -http-cert and -http-key");
   }
   if (options.node_cert.empty() && (!options.node_ca_cert.empty() || options.node_verify_client)) {
-    return "-node-ca-cert and -node-verify-client require -node-cert and -node-key";
+    note(mistakes, "-node-ca-cert and -node-verify-client require -node-cert and -node-key");
   }
+  validate_intentions(options, mistakes);
   if (options.held(command::kFourthLevel) < command::kFourthLevel) {
-    return "-cluster-level-max must be 0, or at least 4";
+    note(mistakes, "-cluster-level-max must be 0, or at least 4");
   }
-  if (options.join_attempts < 1) return "-join-attempts must be greater than 0";
+  if (options.join_attempts < 1) note(mistakes, "-join-attempts must be greater than 0");
   if (options.join_interval < Options::Duration::zero()) {
-    return "-join-interval must not be negative";
+    note(mistakes, "-join-interval must not be negative");
   }
   if (options.cluster_connect_timeout <= Options::Duration::zero()) {
-    return "-cluster-connect-timeout must be greater than 0";
+    note(mistakes, "-cluster-connect-timeout must be greater than 0");
   }
   if (!is_header_value(options.http_allow_origin)) {
-    return "-http-allow-origin must not hold control characters";
+    note(mistakes, "-http-allow-origin must not hold control characters");
   }
   if (const Status hosts = http::check_hosts(options.http_allow_host); !hosts.ok()) {
-    return "-http-allow-host: " + hosts.text();
+    note(mistakes, "-http-allow-host: " + hosts.text());
   }
-  if (options.queue_capacity < 1) return "-write-queue-capacity must be greater than 0";
-  if (options.queue_batch_size < 1) return "-write-queue-batch-size must be greater than 0";
-  if (options.queue_bytes_max < 1) return "-write-queue-max-bytes must be greater than 0";
+  if (options.queue_capacity < 1) note(mistakes, "-write-queue-capacity must be greater than 0");
+  if (options.queue_batch_size < 1)
+    note(mistakes, "-write-queue-batch-size must be greater than 0");
+  if (options.queue_bytes_max < 1) note(mistakes, "-write-queue-max-bytes must be greater than 0");
   if (options.queue_spool_bytes > 0 && options.queue_spool_bytes < (64 << 10)) {
-    return "-write-queue-spool-bytes must be 0, or at least 65536";
+    note(mistakes, "-write-queue-spool-bytes must be 0, or at least 65536");
   }
-  if (std::optional<std::string> wrong = validate_times(options)) return wrong;
-  if (options.read_connections_max < 0) return "-db-max-ro-conns must not be negative";
+  validate_times(options, mistakes);
+  if (options.read_connections_max < 0) note(mistakes, "-db-max-ro-conns must not be negative");
   if (options.raft_apply_timeout < Options::Duration::zero()) {
-    return "-raft-apply-timeout must not be negative";
+    note(mistakes, "-raft-apply-timeout must not be negative");
   }
-  return std::nullopt;
 }
 
 // Statements of clients could otherwise write files that this node reads at its start.
@@ -322,12 +370,31 @@ std::optional<std::string> settle_vacuum_into_dir(Options& options) {
   const std::filesystem::path data =
       std::filesystem::weakly_canonical(options.data_directory, error) / "";
   if (error) return "data directory: " + error.message();
-  if (real.string().starts_with(data.string())) {
+  if (!options.data_directory.empty() && real.string().starts_with(data.string())) {
     return "-vacuum-into-dir must not be in the data directory";
   }
   options.vacuum_into_dir = (folder.lexically_normal() / "").string();
   options.vacuum_into_dir.pop_back();
   return std::nullopt;
+}
+
+Status settle_data_directory(Options& options) {
+  if (options.data_directory.empty()) return {};
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(options.data_directory, error);
+  if (error) return invalid(error.message());
+  options.data_directory = absolute.lexically_normal().string();
+  if (options.data_directory.size() > 1 && options.data_directory.back() == '/') {
+    options.data_directory.pop_back();
+  }
+  return {};
+}
+
+Status settle_query_log(const Flags& flags, Options& options) {
+  if (options.query_log.empty()) return {};
+  return flags.was_given("slow-query") || flags.was_given("slow-query-parameters")
+             ? invalid("cannot be combined with the flags -slow-query*")
+             : translate_query_log(options, posix_file_system());
 }
 
 CommandLine exit_with(int code, std::string output) {
@@ -374,21 +441,20 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
       break;
   }
   if (options.version) return exit_with(0, version_line + "\n");
-  Status set = apply_file(flags, settings_path(flags, options, environment));
-  if (set.ok()) set = apply_environment(flags, environment);
-  if (!set.ok()) return fatal(set.text());
+  Mistakes& mistakes = line.mistakes;
+  mistakes.add(apply_file(flags, settings_path(flags, options, environment)));
+  mistakes.add(apply_environment(flags, environment));
   (void)flags.parse(arguments);  // again: arguments override the rest
   options.has_raft_snap = flags.was_given("raft-snap");
   options.has_raft_snap_wal_size = flags.was_given("raft-snap-wal-size");
   options.has_raft_snap_int = flags.was_given("raft-snap-int");
-  line.unknown_variables = unknown_variables(flags, environment);
-  if (const auto wrong = validate_reap_times(flags, options)) return fatal(*wrong);
-  if (const auto wrong = validate_protection(flags)) return fatal(*wrong);
-  if (const auto wrong = read_history_flags(flags, options)) return fatal(*wrong);
+  note(mistakes, validate_reap_times(flags, options));
+  validate_protection(flags, mistakes);
+  note(mistakes, read_history_flags(flags, options));
   if (repeats_recipient(arguments)) {
-    return fatal("give -auto-backup-recipient once, with commas between the keys");
+    note(mistakes, "give -auto-backup-recipient once, with commas between the keys");
   }
-  if (parsed.rest.size() > 1) {
+  if (parsed.rest.size() > 1 && (mistakes.empty() || options.check)) {
     return exit_with(
         1, fmt::format("arguments after data directory ({}) are not accepted ([{}])\n",
                        parsed.rest[0], fmt::join(parsed.rest.begin() + 1, parsed.rest.end(), " ")));
@@ -397,21 +463,17 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   if (options.http_adv_addr.empty()) options.http_adv_addr = options.http_addr;
   if (options.raft_adv_addr.empty()) options.raft_adv_addr = options.raft_addr;
   if (options.node_id.empty()) options.node_id = options.raft_adv_addr;
-  if (const auto wrong = validate(options)) return fatal(*wrong);
-  std::error_code error;
-  const std::filesystem::path absolute = std::filesystem::absolute(options.data_directory, error);
-  if (error) return fatal(error.message());
-  options.data_directory = absolute.lexically_normal().string();
-  if (options.data_directory.size() > 1 && options.data_directory.back() == '/') {
-    options.data_directory.pop_back();
+  validate(options, mistakes);
+  mistakes.add(settle_data_directory(options));
+  note(mistakes, settle_vacuum_into_dir(options));
+  mistakes.add("-query-log", settle_query_log(flags, options));
+  if (options.check) {
+    // The check goes on after a mistake, and an error about this file would quote the private key.
+    if (age::contains_identity(options.auto_backup_identity)) options.auto_backup_identity.clear();
+    line.is_check = true;
+    return line;
   }
-  if (const auto wrong = settle_vacuum_into_dir(options)) return fatal(*wrong);
-  if (!options.query_log.empty()) {
-    const Status status = flags.was_given("slow-query") || flags.was_given("slow-query-parameters")
-                              ? invalid("cannot be combined with the flags -slow-query*")
-                              : translate_query_log(options, posix_file_system());
-    if (!status.ok()) return fatal("-query-log: " + status.text());
-  }
+  if (!mistakes.empty()) return fatal(mistakes.texts().front());
   for (const char* name : {"write-queue-retry", "cdc-as", "node-max-request-size", "http-pprof"}) {
     if (!flags.was_given(name)) continue;
     line.notices.push_back(fmt::format("-{}: {}", name, flags.description(name)));
@@ -437,22 +499,12 @@ std::uint16_t Options::raft_port() const {
 
 std::vector<std::string> Options::warnings() const {
   std::vector<std::string> texts;
-  if (bootstrap_expect > 0 && is_alone()) {
-    texts.push_back(
-        "-bootstrap-expect does nothing without -join or -disco-mode: a new node bootstraps a "
-        "single-node cluster and does not wait for other nodes");
-  }
   if (const Status origins = http::check_origins(http_allow_origin); !origins.ok()) {
     texts.push_back("-http-allow-origin: " + origins.text() + ". Such entries are ignored");
   }
   if (!known_log_level(raft_log_level)) {
     texts.push_back("-raft-log-level " + raft_log_level +
                     " is none of ERROR, WARN, INFO and DEBUG, and counts as WARN");
-  }
-  if (!join_as.empty() && auth.empty()) {
-    texts.push_back(
-        "-join-as does nothing without -auth, which has the password: this node joins without "
-        "credentials");
   }
   if (!auth_jwt_key_file.empty() && auth.empty()) {
     texts.push_back(

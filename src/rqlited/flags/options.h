@@ -8,6 +8,7 @@
 
 #include "cluster/discovery/address_lookup.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/json/mistakes.h"
 #include "services/queue/pacing/batcher.h"
 #include "storage/raft/core.h"
 
@@ -18,6 +19,7 @@ struct Options {
   using Duration = std::chrono::nanoseconds;
 
   bool version = false;
+  bool check = false;
   std::string config;   // path of a file with more settings; empty: none
   std::string node_id;  // by default the advertised Raft address
   std::string database = peer::kDefaultDatabase;
@@ -158,13 +160,15 @@ struct Options {
   [[nodiscard]] std::vector<std::string> extensions() const;
 };
 
-// What to do with a command line: run, or print `output` to standard error and exit.
+// What to do with a command line: run, check, or print `output` to standard error and exit.
 struct CommandLine {
   bool run = false;
+  bool is_check = false;
   Options options;
   std::vector<std::string> settings;  // for the log: what was set, and by what
   std::vector<std::string> notices;   // for the log: flags that have no effect
-  std::vector<std::string> unknown_variables;
+  // With `is_check`, all that is wrong with the flags. A start reports the first, as in rqlite.
+  Mistakes mistakes;
   std::string output;
   int exit_code = 0;
 };

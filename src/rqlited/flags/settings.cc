@@ -12,6 +12,9 @@
 #include "common/base/file_system.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
+#include "common/json/mistakes.h"
+#include "common/json/unknown_key.h"
+#include "rqlited/flags/protective.h"
 
 namespace rqlite::rqlited {
 namespace {
@@ -85,11 +88,19 @@ std::optional<std::string> value_of(const Environment& environment, const std::s
   return std::nullopt;
 }
 
-// Kubernetes sets these for a service named rqlited.
-bool is_of_kubernetes(std::string_view variable) {
-  return variable.ends_with("_PORT") || variable.find("_PORT_") != std::string_view::npos ||
-         variable.find("_SERVICE_") != std::string_view::npos;
+// Kubernetes sets variables for each service whose name begins with rqlited, such as
+// RQLITED_SERVICE_HOST, RQLITED_PORT=tcp://10.0.0.1:4001 and RQLITED_READ_PORT_4001_TCP_ADDR.
+bool is_of_kubernetes(std::string_view variable, std::string_view value) {
+  if (variable.ends_with("_SERVICE_HOST") || variable.contains("_SERVICE_PORT")) return true;
+  if (variable.ends_with("_PORT") && value.contains("://")) return true;
+  constexpr std::string_view kPort = "_PORT_";
+  return std::ranges::any_of(std::string_view("123456789"), [&](char digit) {
+    return variable.contains(std::string(kPort) + digit);
+  });
 }
+
+// These flags end the program before it starts a node.
+bool is_action(std::string_view flag) { return flag == "check" || flag == "version"; }
 
 // Replaces control characters, to keep the text on one line.
 std::string printable(std::string text) {
@@ -99,9 +110,44 @@ std::string printable(std::string text) {
   return text;
 }
 
+// The mistake, if any, in a variable that sets no flag. `known` are those that do.
+Status check_other_variable(const Flags& flags, const std::vector<std::string>& known,
+                            const std::string& variable, std::string_view value) {
+  // Other programs use this prefix, so it is a slip only where a protection would be missing.
+  constexpr std::string_view kShortPrefix = "RQLITE_";
+  for (const std::string_view flag : kProtectiveFlags) {
+    const std::string meant = variable_of(std::string(flag));
+    if (variable == std::string(kShortPrefix) + meant.substr(kPrefix.size()) && flag != "config" &&
+        !flags.was_given(flag)) {
+      return invalid(fmt::format("{} sets no flag: rename it to {}, or unset it", variable, meant));
+    }
+  }
+  // Scripts use these two to choose the program.
+  const bool is_of_scripts = variable == "RQLITED_PATH" || variable == "RQLITED_VERSION";
+  if (!starts_ignoring_case(variable, kPrefix) || is_of_scripts ||
+      is_of_kubernetes(variable, value)) {
+    return {};
+  }
+  return invalid(fmt::format("{} sets no flag: correct or unset it; the closest known one is {}",
+                             printable(variable), closest_name(variable, known)));
+}
+
+Status set_from_file(Flags& flags, const FileSetting& setting, const std::string& place,
+                     std::map<std::string, std::size_t>& lines) {
+  const auto& [line, name, value] = setting;
+  if (name == "config" || is_action(name)) {
+    return invalid("-" + name + " works on the command line only");
+  }
+  if (name.starts_with('-')) return invalid("write the flag " + name + " without its dash");
+  const auto [first, is_first] = lines.emplace(name, line);
+  if (!is_first) return invalid(fmt::format("{} is set in line {} already", name, first->second));
+  std::string wrong = flags.set(name, value, place);
+  return wrong.empty() ? Status() : invalid(std::move(wrong));
+}
+
 }  // namespace
 
-Result<std::vector<FileSetting>> parse_settings_file(std::string_view text) {
+std::vector<FileSetting> parse_settings_file(std::string_view text, Mistakes& mistakes) {
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   std::vector<FileSetting> settings;
@@ -111,7 +157,7 @@ Result<std::vector<FileSetting>> parse_settings_file(std::string_view text) {
     line = trimmed(line, kBlanks);
     if (line.empty() || line.front() == '#') continue;
     Result<FileSetting> setting = parse_line(line);
-    if (!setting.ok()) return setting.error().with_context(fmt::format("line {}", number));
+    if (!mistakes.add(fmt::format("line {}", number), setting.status())) continue;
     setting->line = number;
     settings.push_back(std::move(*setting));
   }
@@ -139,55 +185,46 @@ Status apply_file(Flags& flags, const std::string& path) {
   }
   const Result<Bytes> text = read_text_file(posix_file_system(), path);
   if (!text.ok()) return text.error().with_context("failed to read configuration file");
-  const Result<std::vector<FileSetting>> settings = parse_settings_file(*text);
-  if (!settings.ok()) return settings.error().with_context(path);
+  Mistakes syntax;
+  const std::vector<FileSetting> settings = parse_settings_file(*text, syntax);
+  Mistakes mistakes;
+  mistakes.add(path, syntax.status());
   std::map<std::string, std::size_t> lines;
-  for (const auto& [line, name, value] : *settings) {
-    const std::string place = fmt::format("{}, line {}", path, line);
-    const auto fail = [&place](const std::string& why) { return invalid(place + ": " + why); };
-    if (name == "config" || name == "version") {
-      return fail("-" + name + " works on the command line only");
-    }
-    if (name.starts_with('-')) return fail("write the flag " + name + " without its dash");
-    const auto [first, is_first] = lines.emplace(name, line);
-    if (!is_first) return fail(fmt::format("{} is set in line {} already", name, first->second));
-    if (std::string wrong = flags.set(name, value, place); !wrong.empty()) return fail(wrong);
+  for (const FileSetting& setting : settings) {
+    const std::string place = fmt::format("{}, line {}", path, setting.line);
+    mistakes.add(place, set_from_file(flags, setting, place, lines));
   }
-  return {};
+  return mistakes.status();
 }
 
 Status apply_environment(Flags& flags, const Environment& environment) {
+  Mistakes mistakes;
+  std::vector<std::string> known;
   for (const std::string& name : flags.names()) {
-    if (name == "version") continue;
-    const std::string variable = variable_of(name);
+    if (is_action(name)) continue;
+    const std::string& variable = known.emplace_back(variable_of(name));
     const std::optional<std::string> value = value_of(environment, variable);
-    // These two are refused if they are empty, as on the command line. For the other flags that
-    // protect a node, earlier releases have let an empty variable count as unset.
-    const bool protects = name == "auth-jwt-key-file" || name == "auto-backup-recipient";
-    if (!value || (value->empty() && !protects)) continue;
-    if (std::string wrong = flags.set(name, *value, variable); !wrong.empty()) {
-      return invalid(variable + ": " + wrong);
+    if (!value) continue;
+    if (!value->empty()) {
+      const std::string wrong = flags.set(name, *value, variable);
+      if (!wrong.empty()) mistakes.add(variable, invalid(wrong));
+    } else if (is_protective(name) && !flags.was_given(name)) {
+      mistakes.add(invalid(fmt::format(
+          "{} must not be empty: unset it to run this node without -{}", variable, name)));
     }
   }
-  return {};
+  for (std::string_view entry : environment) {
+    const std::string variable(take_until(entry, '='));
+    if (std::ranges::contains(known, variable)) continue;
+    mistakes.add(check_other_variable(flags, known, variable, entry));
+  }
+  return mistakes.status();
 }
 
 std::string settings_path(const Flags& flags, const Options& options,
                           const Environment& environment) {
   if (flags.was_given("config")) return options.config;
   return value_of(environment, variable_of("config")).value_or("");
-}
-
-std::vector<std::string> unknown_variables(const Flags& flags, const Environment& environment) {
-  const std::vector<std::string> names = flags.names();
-  std::vector<std::string> unknown;
-  for (const std::string& entry : environment) {
-    const std::string variable = entry.substr(0, entry.find('='));
-    if (!variable.starts_with(kPrefix) || is_of_kubernetes(variable)) continue;
-    const auto sets = [&](const std::string& name) { return variable_of(name) == variable; };
-    if (std::none_of(names.begin(), names.end(), sets)) unknown.push_back(printable(variable));
-  }
-  return unknown;
 }
 
 std::vector<std::string> describe_settings(const Flags& flags) {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "common/base/flags.h"
-#include "common/base/result.h"
 #include "common/base/status.h"
+#include "common/json/mistakes.h"
 #include "rqlited/flags/options.h"
 
 namespace rqlite::rqlited {
@@ -19,8 +19,8 @@ struct FileSetting {
 };
 
 // Parses a file with one `name = value` per line, as docs/operations/configuration.md describes it.
-// Does not check the names. kInvalid: the text names the first line that is wrong.
-Result<std::vector<FileSetting>> parse_settings_file(std::string_view text);
+// Does not check the names. Leaves out each line that is wrong, and adds it to `mistakes`.
+std::vector<FileSetting> parse_settings_file(std::string_view text, Mistakes& mistakes);
 
 // Entries as in environ: "NAME=value".
 using Environment = std::vector<std::string>;
@@ -31,19 +31,18 @@ Environment own_environment();
 // The variable that sets a flag: RQLITED_HTTP_ADDR sets http-addr.
 std::string variable_of(const std::string& flag);
 
-// Sets flags from the file `path`, if it is not empty. kInvalid: the text for the user, with the
-// file, the line and the reason.
+// Sets flags from the file `path`, if it is not empty. kInvalid: a line for each mistake, with the
+// file, its line and the reason.
 Status apply_file(Flags& flags, const std::string& path);
 
-// Sets flags from variables. An empty variable counts as unset.
+// Sets flags from variables. An empty variable counts as unset. kInvalid: a line for each variable
+// that is invalid, that looks like a flag's but is none, or that would leave a protective flag
+// unset. Call it when the flags of all other sources are set.
 Status apply_environment(Flags& flags, const Environment& environment);
 
 // The path of the -config file, from the command line or else from the environment.
 std::string settings_path(const Flags& flags, const Options& options,
                           const Environment& environment);
-
-// Variables that look as if they set a flag, but match none.
-std::vector<std::string> unknown_variables(const Flags& flags, const Environment& environment);
 
 // For the log: each flag that was set, its value and its source.
 std::vector<std::string> describe_settings(const Flags& flags);

@@ -177,12 +177,9 @@ def test_removed_node_with_bootstrap_flags_rejoins(make_founders):
         other.client.status("store.leader.addr")}
 
 
-def test_bootstrap_expect_without_join_starts_single_node(make_node):
-    node = make_node("-bootstrap-expect", "3")
-    node.start()
-    node.await_log("bootstrapping single new node")
-    node.await_log("WARNING: -bootstrap-expect does nothing without -join or -disco-mode")
-    assert len(node.client.status("store.nodes")) == 1
+def test_bootstrap_expect_without_join_is_fatal(make_node):
+    code, log = make_node("-bootstrap-expect", "3", "-join", "").fail_to_start()
+    assert code == 1 and "-bootstrap-expect requires -join or -disco-mode" in log
 
 
 def test_read_only_node_without_join_is_fatal(make_node):

@@ -8,15 +8,14 @@ def test_settings_come_from_file_and_environment(make_node, home):
     path.write_text("\ufeff# for this test\r\nfk = true\r\nnode-id = 'file'\r\n"
                     "write-queue-capacity = 7\r\n")
     node = make_node("-config", path, "-write-queue-capacity", "9")
-    node.wrapper = ["env", "RQLITED_NODE_ID=variable", "RQLITED_NODEID=x"]
+    node.wrapper = ["env", "RQLITED_NODE_ID=variable"]
     node.start()
     assert node.client.status("store.db_conf.fk_constraints") is True
     assert node.client.status("store.node_id") == "variable"
     assert node.client.status("http.queue._default.max_size") == 9
     for text in (f"setting fk = true, from {path}, line 2",
                  "setting node-id = variable, from RQLITED_NODE_ID",
-                 "setting write-queue-capacity = 9, from the command line",
-                 "WARNING: the environment variable RQLITED_NODEID is ignored"):
+                 "setting write-queue-capacity = 9, from the command line"):
         node.await_log(text)
 
 

@@ -412,7 +412,7 @@ def test_invalid_certificate_file_is_fatal(make_node, home, authority, server, f
     if content is not None:
         wrong.write_text(content)
     node = make_node("-http-cert", server.certificate, "-http-key", server.key,
-                     "-http-verify-client", flag, wrong)
+                     "-http-verify-client", "-http-ca-cert", authority.certificate, flag, wrong)
     code, log = node.fail_to_start()
     assert code == 1
     assert log.splitlines()[-1].startswith("[rqlited] ")

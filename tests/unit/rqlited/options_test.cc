@@ -113,6 +113,18 @@ TEST(OptionsTest, ClientVerificationNeedsCertificate) {
   EXPECT_EQ(outcome({"-node-ca-cert=a", "/data"}), node);
 }
 
+TEST(OptionsTest, FlagsThatProtectOnlyTogetherMustComeTogether) {
+  const auto with_tls = [](const std::string& flag) {
+    return outcome({"-http-cert=c", "-http-key=k", "-node-cert=c", "-node-key=k", flag, "/data"});
+  };
+  EXPECT_THAT(with_tls("-http-ca-cert=a"), HasSubstr("requires -http-verify-client"));
+  EXPECT_THAT(with_tls("-http-verify-client"), HasSubstr("requires -http-ca-cert"));
+  EXPECT_THAT(with_tls("-node-verify-client"), HasSubstr("requires -node-ca-cert"));
+  EXPECT_EQ(with_tls("-node-ca-cert=a"), "run");  // it verifies the nodes that this one calls
+  EXPECT_THAT(outcome({"-node-verify-server-name=a", "/d"}), HasSubstr("requires -node-cert"));
+  EXPECT_THAT(outcome({"-join-as=ann", "/d"}), HasSubstr("-join-as requires -auth"));
+}
+
 TEST(OptionsTest, AnEmptyValueDoesNotSwitchProtectionOff) {
   for (const std::string flag :
        {"-auth", "-http-ca-cert", "-http-cert", "-http-key", "-http-verify-common-name",
@@ -190,14 +202,14 @@ TEST(OptionsTest, FoundingWithOthersHasItsDefaults) {
   EXPECT_EQ(defaults.disco_key, "rqlite");
   EXPECT_FALSE(defaults.disco());
   EXPECT_TRUE(defaults.is_alone());
-  EXPECT_TRUE(options({"-bootstrap-expect=3", "/data"}).is_alone());  // no other node to found with
+  EXPECT_TRUE(options({"-bootstrap-expect=1", "/data"}).is_alone());  // no other node to found with
   EXPECT_FALSE(options({"-bootstrap-expect=3", "-join=a:1", "/data"}).is_alone());
   EXPECT_FALSE(options({"-raft-non-voter", "/data"}).is_alone());
 }
 
-TEST(OptionsTest, BootstrapExpectWithoutJoinIsWarnedAbout) {
-  EXPECT_THAT(options({"-bootstrap-expect=3", "/d"}).warnings(),
-              ElementsAre(HasSubstr("does nothing without -join or -disco-mode")));
+TEST(OptionsTest, BootstrapExpectWithoutJoinIsRefused) {
+  EXPECT_THAT(outcome({"-bootstrap-expect=3", "-join=", "/d"}),
+              HasSubstr("1: fatal: -bootstrap-expect requires -join or -disco-mode"));
   EXPECT_THAT(options({"-bootstrap-expect=3", "-join=a:1", "/d"}).warnings(), IsEmpty());
   EXPECT_THAT(options({"-bootstrap-expect=3", "-disco-mode=dns", "/d"}).warnings(), IsEmpty());
 }
@@ -483,9 +495,6 @@ TEST(OptionsTest, IgnoredFlagsAreWarnedAbout) {
       ElementsAre(
           "-raft-log-level loud is none of ERROR, WARN, INFO and DEBUG, and counts as WARN"));
   EXPECT_THAT(options({"-raft-log-level=Warn", "/d"}).warnings(), IsEmpty());
-  EXPECT_THAT(options({"-join-as=ann", "/d"}).warnings(),
-              ElementsAre(HasSubstr("-join-as does nothing without -auth")));
-  EXPECT_THAT(options({"-join-as=ann", "-auth=users", "/d"}).warnings(), IsEmpty());
 }
 
 TEST(OptionsTest, TheRaftPortNeedsNoHostBeforeIt) {

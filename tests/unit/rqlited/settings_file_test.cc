@@ -10,10 +10,11 @@ namespace {
 
 // "line name=value" of each setting, separated by "|"; or the error.
 std::string parse(std::string_view text) {
-  const Result<std::vector<FileSetting>> settings = parse_settings_file(text);
-  if (!settings.ok()) return settings.error().text();
+  Mistakes mistakes;
+  const std::vector<FileSetting> settings = parse_settings_file(text, mistakes);
+  if (!mistakes.empty()) return mistakes.texts().front();
   std::string all;
-  for (const auto& [line, name, value] : *settings) {
+  for (const auto& [line, name, value] : settings) {
     all += (all.empty() ? "" : "|") + std::to_string(line) + " " + name + "=" + value;
   }
   return all;

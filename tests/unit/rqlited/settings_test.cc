@@ -68,8 +68,8 @@ TEST_F(SettingsTest, AVariableMayNameTheFileButTheCommandLineCountsFirst) {
   std::ofstream(path_) << "node-id = file";
   const Environment environment = {"RQLITED_CONFIG=" + path_};
   EXPECT_EQ(parse_command_line({"/data"}, "", environment).options.node_id, "file");
-  EXPECT_EQ(parse_command_line({"-config=", "/data"}, "", environment).options.node_id,
-            "localhost:4002");
+  EXPECT_THAT(parse_command_line({"-config=/other", "/data"}, "", environment).output,
+              HasSubstr("/other"));
 }
 
 TEST_F(SettingsTest, DerivedSettingsFollowTheirSource) {
@@ -102,9 +102,10 @@ TEST_F(SettingsTest, AFileThatIsMissingIsFatal) {
             "fatal: failed to read configuration file: /dev/null is not a regular file\n");
 }
 
-TEST_F(SettingsTest, AnEmptyVariableDoesNotSwitchEncryptionOff) {
-  EXPECT_THAT(outcome("", {"RQLITED_AUTO_BACKUP_RECIPIENT="}),
-              ::testing::StartsWith("fatal: -auto-backup-recipient must not be empty"));
+TEST_F(SettingsTest, AnEmptyVariableDoesNotSwitchAProtectionOff) {
+  EXPECT_EQ(outcome("", {"RQLITED_AUTH="}),
+            "fatal: RQLITED_AUTH must not be empty: unset it to run this node without -auth\n");
+  EXPECT_EQ(parse("auth = users", {"RQLITED_AUTH="}).options.auth, "users");
 }
 
 TEST_F(SettingsTest, ABadVariableIsFatal) {
@@ -112,11 +113,26 @@ TEST_F(SettingsTest, ABadVariableIsFatal) {
             "fatal: RQLITED_RAFT_SNAP: invalid value \"x\" for flag -raft-snap: parse error\n");
 }
 
-TEST_F(SettingsTest, VariablesThatSetNothingAreNamedButNotThoseOfKubernetes) {
-  const CommandLine line =
-      parse("", {"RQLITED_HTP_ADDR=x", "RQLITED_PORT=tcp://10.0.0.1:4001", "RQLITED_VERSION=10",
-                 "RQLITED_SERVICE_HOST=10.0.0.1", "RQLITED_PORT_4001_TCP_ADDR=10.0.0.1", "HOME=/"});
-  EXPECT_THAT(line.unknown_variables, ElementsAre("RQLITED_HTP_ADDR"));
+TEST_F(SettingsTest, VariablesThatSetNothingAreFatalButNotThoseOfOtherPrograms) {
+  for (const std::string name :
+       {"RQLITED_HTP_ADDR", "RQLITED_HTTP_PORT", "RQLITED_CHECK", "rqlited_auth", "RQLITE_AUTH"}) {
+    EXPECT_THAT(outcome("", {name + "=1"}), HasSubstr("fatal: " + name + " sets no flag"));
+  }
+  EXPECT_EQ(outcome("auth = users",
+                    {"RQLITED_PORT=tcp://10.0.0.1:4001", "RQLITED_VERSION=10", "RQLITE_AUTH=users",
+                     "RQLITED_SERVICE_HOST=10.0.0.1", "RQLITED_PORT_4001_TCP_ADDR=10.0.0.1",
+                     "RQLITED_PATH=/bin/rqlited", "RQLITE_TOKEN=x", "HOME=/"}),
+            "run");
+}
+
+TEST_F(SettingsTest, CheckCollectsTheMistakesOfAllSources) {
+  const CommandLine line = parse("fk\nhtp-addr = x\nhttp-verify-client =", {"RQLITED_AUTH="},
+                                 {"-check", "-join-attempts=0", "-http-key=k"});
+  EXPECT_TRUE(line.is_check && !line.run);
+  EXPECT_THAT(
+      line.mistakes.texts(),
+      ElementsAre(HasSubstr("line 1"), HasSubstr("line 2"), HasSubstr("line 3"),
+                  HasSubstr("RQLITED_AUTH"), HasSubstr("-http-key"), HasSubstr("-join-attempts")));
 }
 
 TEST_F(SettingsTest, TheLogSaysWhatSetEachOfThem) {
