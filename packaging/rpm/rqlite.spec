@@ -35,15 +35,23 @@ getent group rqlite >/dev/null || groupadd --system rqlite
 getent passwd rqlite >/dev/null ||
   useradd --system --gid rqlite --home-dir /var/lib/rqlite --no-create-home --shell /sbin/nologin rqlite
 
-# As the Debian package does: an upgrade restarts a node that runs or is enabled.
+# As the Debian package does: an upgrade restarts a node that runs or is enabled, unless the
+# check in its reload fails.
 %post
 if [ -d /run/systemd/system ]; then
+  restart() {
+    if systemctl --quiet is-active "$1" && ! systemctl reload "$1"; then
+      echo "$1 keeps running the old release: correct the errors in 'journalctl -u $1', and restart it." >&2
+    else
+      systemctl restart "$1"
+    fi
+  }
   systemctl daemon-reload
   if [ "$1" -gt 1 ] && { systemctl --quiet is-active rqlited || systemctl --quiet is-enabled rqlited; }; then
-    systemctl restart rqlited
+    restart rqlited
   fi
   for unit in $(systemctl list-units --plain --no-legend --state=active,activating 'rqlited@*' | cut -d ' ' -f 1); do
-    systemctl restart "$unit"
+    restart "$unit"
   done
 fi || :
 

@@ -14,7 +14,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from node import HOST, ROOT, eventually, run
+from node import HOST, ROOT, RQLITED, eventually, run
 from pause import paused
 from protocols.exposition import parse
 from queues import LOG
@@ -335,8 +335,8 @@ def test_reload_of_the_service_keeps_a_node_without_credentials_running(make_nod
     node = make_node()
     with launched_as_service(node) as manager:
         assert manager.recv(100) == b"READY=1"
-        command = re.search(r"^ExecReload=(.*)", unit, re.M)[1].replace("${MAINPID}", str(node.process.pid))
-        subprocess.run(shlex.split(command), check=True)
+        for command in re.findall(r"^ExecReload=(.*)", unit.replace("/usr/bin/rqlited", RQLITED), re.M):
+            subprocess.run(shlex.split(command.replace("${MAINPID}", str(node.process.pid))), check=True)
         assert node.is_ready()
         assert node.stop() == 0
 
