@@ -56,7 +56,8 @@ def tables(files):
             {"second_password"}),
         "backup": Table("operations/backups.md", "## Automatic backups", [(("-auto-backup",), {
             **PLACE, "version": 1, "interval": "1h", "timestamp": True, "keep": TIERS, "history": "5s",
-            "prune_predecessors": True, "handover": True, "stop_timeout": "1m", "no_compress": True,
+            "prune_predecessors": True, "handover": True, "backup_at_stop": True,
+            "stop_timeout": "1m", "no_compress": True,
             "vacuum": False, "verify": "restore", "replaces": "1"})], {"replaces"}),
         "s3": Table("operations/backups.md", "### Amazon S3", backup(
             "s3", bucket="b", path="p", region="r", endpoint="s3.example.com", force_path_style=True,
