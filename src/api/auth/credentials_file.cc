@@ -176,7 +176,6 @@ Status check_pattern(const UserEntry& entry, const LimitKeys& keys) {
 
 Status read_tokens_issued_after(dom::element value, UserEntry& entry) {
   if (value.is_null()) return {};
-  if (entry.user == "*") return invalid("the user * has no tokens");
   std::string_view text;
   // Without a zone, a date or a local time would leave the newest tokens valid.
   constexpr std::size_t kDateLength = 10;
@@ -307,9 +306,10 @@ Status read_entries(dom::array list, std::vector<UserEntry>& entries) {
 }
 
 // A pattern cannot be shut out, because its date also revokes the tokens of users who have entries
-// of their own.
+// of their own. The same holds for the user * with a date.
 Status shut_out(UserEntry& entry, const std::string& why) {
   if (entry.is_pattern) return invalid(fmt::format(R"(usernames "{}": {})", entry.user, why));
+  if (entry.user == "*" && entry.tokens_issued_after) return invalid("user *: " + why);
   entry = {.user = std::move(entry.user),
            .password = {},
            .permissions = {},
