@@ -399,7 +399,8 @@ std::optional<net::Response> Api::judge(const Route& route, const auth::Decision
     return net::Response::text(
         403,
         "under -http-allow-origin '*', a web page may only read: name its origin in that flag, or "
-        "let it send a token, or a password with Content-Type: application/json");
+        "let it send a token, or a password with Content-Type: application/json. For the node's "
+        "own console, name its host in -http-allow-host");
   }
   if (allowed) return std::nullopt;
   net::Response response = unauthorized(route, decision, caller);

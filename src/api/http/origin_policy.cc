@@ -73,26 +73,31 @@ bool is_localhost(std::string_view host) {
 }
 
 // A browser sends Origin with every request, except for a GET to the page's own origin. Firefox
-// lets a page set the User-Agent, but always adds the language. So does Node.js, with a field that
-// no page can set.
+// lets a page set the User-Agent, but always adds the language. So do Node.js and Deno, each with a
+// field that no page can set: over plain HTTP, no browser offers Brotli.
 bool is_of_browser(const net::Request& request) {
   const auto has = [&](std::string_view name) { return !request.headers->values(name).empty(); };
   if (has("Origin")) return true;
   if (request.method != "GET" && request.method != "HEAD") return false;
   const Values agents = request.headers->values("User-Agent");
+  const Values encodings = request.headers->values("Accept-Encoding");
+  const bool offers_brotli = !encodings.empty() && encodings.front().contains("br");
   return (!agents.empty() && agents.front().starts_with("Mozilla/") &&
           agents.front().find("PowerShell/") == std::string_view::npos) ||
-         (has("Accept-Language") && !has("Sec-Fetch-Mode"));
+         (has("Accept-Language") && !has("Sec-Fetch-Mode") && !offers_brotli);
 }
 
 // Whether DNS rebinding may have brought the request here, and its page would gain by it.
 //
 // A browser sends Sec-Fetch-Site only to localhost, or over HTTPS, where a proxy has shown a
-// certificate for the name. Health checks return no data, and some load balancers look like
-// browsers.
+// certificate for the name. A WebSocket lacks that field, but a page with HTTPS can open only a
+// secure one. Health checks return no data, and some load balancers look like browsers.
 bool may_be_rebound(const net::Request& request) {
-  return is_of_browser(request) && request.headers->values("Sec-Fetch-Site").empty() &&
-         request.path != "/readyz" && request.path != "/health";
+  const Values origins = request.headers->values("Origin");
+  const bool is_secure = !request.headers->values("Sec-Fetch-Site").empty() ||
+                         (origins.size() == 1 && starts_ignoring_case(origins.front(), "https://"));
+  return is_of_browser(request) && !is_secure && request.path != "/readyz" &&
+         request.path != "/health";
 }
 
 std::string refusal_of_page(const Values& origins, const net::Request& request) {

@@ -164,6 +164,8 @@ TEST(OriginPolicyTest, ProgramsAndHealthChecksMayUseAnyName) {
   EXPECT_FALSE(is_refused("db", {{"User-Agent", "Mozilla/5.0 PowerShell/7.4"}}));
   EXPECT_FALSE(
       is_refused("db", {{"Accept-Language", "*"}, {"Sec-Fetch-Mode", "cors"}}));  // Node.js
+  EXPECT_FALSE(
+      is_refused("db", {{"Accept-Language", "*"}, {"Accept-Encoding", "gzip,br"}}));  // Deno
   EXPECT_FALSE(is_refused("db", {{"Accept-Language", "*"}, {"User-Agent", "Mozilla/5.0"}}, "POST"));
   EXPECT_FALSE(is_refused("db", {{"User-Agent", "Mozilla/5.0"}}, "GET", "/readyz"));
 }
@@ -171,6 +173,7 @@ TEST(OriginPolicyTest, ProgramsAndHealthChecksMayUseAnyName) {
 TEST(OriginPolicyTest, BrowserMayUseAnyNameThroughAProxyWithTls) {
   EXPECT_FALSE(
       is_refused("db", {{"Origin", "https://db"}, {"Sec-Fetch-Site", "same-origin"}}, "POST"));
+  EXPECT_FALSE(is_refused("db", {{"Origin", "https://db"}, {"Upgrade", "websocket"}}));
 }
 
 TEST(OriginPolicyTest, StarMarksThePagesThatWouldOtherwiseBeRefused) {
