@@ -156,7 +156,12 @@ Status ConfigObject::read(std::string_view name, std::vector<std::string>& to) c
 
 Status ConfigObject::read_protection(std::string_view name, std::string& to) const {
   RETURN_IF_ERROR(read(name, to));
-  if (!to.empty() || !has(name)) return {};
+  // A template writes null or "" for a value that is not set.
+  const auto is_named = [name](const auto& member) {
+    return equal_ignoring_case(member.key, name);
+  };
+  if (!to.empty() || !object_ || std::none_of(object_->begin(), object_->end(), is_named))
+    return {};
   return invalid(std::string(name) + " is empty: give it a value, or remove the key");
 }
 

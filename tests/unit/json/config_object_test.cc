@@ -120,7 +120,8 @@ TEST(ConfigObjectTest, RepeatedKeyIsAMistake) {
 
 TEST(ConfigObjectTest, ProtectionMayBeAbsentButNotEmpty) {
   std::string filter;
-  EXPECT_TRUE(parse_object(R"({"filter":null})").read_protection("filter", filter).ok());
+  EXPECT_TRUE(parse_object("{}").read_protection("filter", filter).ok());
+  EXPECT_FALSE(parse_object(R"({"filter":null})").read_protection("filter", filter).ok());
   EXPECT_EQ(parse_object(R"({"filter":""})").read_protection("filter", filter).text(),
             "filter is empty: give it a value, or remove the key");
 }
