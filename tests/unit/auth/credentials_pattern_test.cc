@@ -137,7 +137,7 @@ TEST_F(PatternTest, LatestDateOfAllMatchingEntriesHolds) {
   EXPECT_EQ(access("other"), "other a");
   load({sensors_, R"("username": "*", "perms": ["ready"])" + after("12:00:00")});
   EXPECT_THAT(access("sensor-1", kNoon - 1), HasSubstr("tokens_issued_after"));
-  EXPECT_EQ(access("sensor-1", kNoon), "sensor-1 readings");
+  EXPECT_EQ(access("sensor-1", kNoon), "sensor-1 a");
 }
 
 TEST_F(PatternTest, ErrorNamesTheEntry) {

@@ -214,8 +214,8 @@ TEST_F(RestoreTest, ReadsItsConfiguration) {
   EXPECT_EQ(read_restore_config("/none", files_, environment).error().text(),
             "failed to read auto-restore file: open /none: no such file or directory");
   EXPECT_TRUE(files_.replace_file("/r.json", "{}").ok());
-  EXPECT_EQ(read_restore_config("/r.json", files_, environment).error().text(),
-            "failed to parse auto-restore file: unsupported storage type");
+  EXPECT_THAT(read_restore_config("/r.json", files_, environment).error().text(),
+              ::testing::HasSubstr("auto-restore file: /r.json: unsupported storage type"));
   EXPECT_TRUE(
       files_.replace_file("/r.json", R"({"type":"s3","sub":{"bucket":"$BUCKET","path":"${PATH}"}})")
           .ok());

@@ -164,7 +164,7 @@ TEST(OptionsTest, ExtensionPathsAreSeparatedByCommasAlone) {
             (std::vector<std::string>{"/", "/dev/null", "."}));
   EXPECT_EQ(outcome({"-extensions-path=/, /", "/data"}),
             "1: fatal: extension path does not exist:  /");
-  EXPECT_EQ(outcome({"-extensions-path=,", "/data"}), "1: fatal: extension path does not exist: ");
+  EXPECT_EQ(outcome({"-extensions-path=,", "/data"}), "1: fatal: extension path does not exist:");
 }
 
 TEST(OptionsTest, HelpGoesBeforeEverythingButFlagsBeforeIt) {

@@ -298,6 +298,7 @@ TEST_F(DumpTest, VirtualTablesAreFilledByTheirModuleWhenTheyAreLoaded) {
 TEST_F(DumpTest, AVirtualTableThatCannotBeReadIsNoReasonToGiveUp) {
   run("CREATE TABLE a(x); INSERT INTO a VALUES(1);"
       "CREATE VIRTUAL TABLE e USING fts5(x, content=gone);"
+      "INSERT INTO e(rowid, x) VALUES(1, 'indexed');"
       "CREATE VIRTUAL TABLE f USING fts5(y); INSERT INTO f VALUES('kept')");
   const std::string text = body();
   EXPECT_NE(text.find("content=gone);\n-- rows that cannot be read: "), std::string::npos) << text;

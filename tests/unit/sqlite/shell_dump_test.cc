@@ -22,7 +22,8 @@ const std::string kEndlessConnect =
 const std::string kEndlessContent =
     "CREATE VIEW v AS " + kNumbers +
     "SELECT i AS id, i AS a FROM n WHERE i < 0;"
-    "CREATE VIRTUAL TABLE f USING fts5(a, content=v, content_rowid=id)";
+    "CREATE VIRTUAL TABLE f USING fts5(a, content=v, content_rowid=id);"
+    "INSERT INTO f(rowid, a) VALUES(1, 'indexed')";
 constexpr Budget kBudget{.steps = 5'000'000, .disk_bytes = 8 << 20, .memory_bytes = 4 << 20};
 
 std::string error_of(const std::string& sql, const Budget& budget = kBudget, int checks = -1) {
