@@ -23,9 +23,21 @@
 namespace rqlite::rqlited {
 namespace {
 
+// A member starts without that password, and would miss it only when it has to join again.
+Status check_join_user(const Options& options) {
+  const Result<net::HeaderFields> login = join_login(options);
+  if (!login.ok() || !login->empty()) return login.status();
+  return invalid(
+      fmt::format("-join-as: {} has no user {} with a password", options.auth, options.join_as));
+}
+
 void check_access_files(const Options& options, const Clock& clock, Mistakes& mistakes) {
   FileSystem& files = posix_file_system();
-  if (!options.auth.empty()) mistakes.add("-auth", check_users_file(options.auth, files, clock));
+  if (!options.auth.empty()) {
+    const Status users = check_users_file(options.auth, files, clock);
+    mistakes.add("-auth", users);
+    if (users.ok() && !options.join_as.empty()) mistakes.add(check_join_user(options));
+  }
   if (!options.auth_jwt_key_file.empty()) {
     ReloadStates states;
     TokenKeysFile keys(options.auth_jwt_key_file, {}, files, clock, states);

@@ -46,6 +46,7 @@ Result<TokenKeysFile::Shared> parse_token_keys(auth::TokenVerifier::Options opti
                                                const std::string& path, const Bytes& text) {
   Result<std::vector<auth::PublicKey>> keys = auth::PublicKey::parse_all(text);
   if (!keys.ok()) return keys.error().with_context(path);
+  if (keys->empty()) warn("rqlited", "{} has no key, so this node refuses all tokens", path);
   return std::make_shared<const auth::TokenVerifier>(*std::move(keys), options);
 }
 

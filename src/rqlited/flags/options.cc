@@ -247,6 +247,17 @@ void validate_intentions(const Options& options, Mistakes& mistakes) {
   if (!options.join_as.empty() && options.auth.empty()) {
     note(mistakes, "-join-as requires -auth, which has the password of that user");
   }
+  // Such nodes come from addresses that the members do not know.
+  const bool admits_strangers =
+      options.disco() || options.raft_cluster_remove_shutdown || options.raft_remove_shutdown ||
+      options.raft_reap_node_timeout > Options::Duration::zero() ||
+      options.raft_reap_read_only_node_timeout > Options::Duration::zero();
+  if (admits_strangers && options.http_verify_client && !options.node_verify_client &&
+      options.join_as.empty()) {
+    note(mistakes,
+         "with -http-verify-client, a node that uses discovery, or returns after its removal, must "
+         "prove who it is: set -node-verify-client or -join-as");
+  }
   if (options.bootstrap_expect > 1 && options.is_alone()) {
     note(mistakes,
          "-bootstrap-expect requires -join or -disco-mode, to find the other nodes. For a single "
@@ -470,6 +481,10 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
   if (options.check) {
     // The check goes on after a mistake, and an error about this file would quote the private key.
     if (age::contains_identity(options.auto_backup_identity)) options.auto_backup_identity.clear();
+    // The operator has then forgotten the node's flags, and "valid" would mislead.
+    if (options.data_directory.empty() && flags.settings().size() == 1) {
+      note(mistakes, "there is nothing to check: add -check to the node's own command line");
+    }
     line.is_check = true;
     return line;
   }

@@ -62,6 +62,20 @@ def test_check_touches_neither_data_nor_storage_nor_ports(node, files, home):
     assert node.is_ready()
 
 
+def test_check_without_settings_says_so():
+    assert "nothing to check" in check()[0]
+
+
+def test_check_finds_what_only_a_later_join_would_miss(files):
+    users = files.write("joiners.json", [{"username": "node", "password": "p", "perms": ["all"]}])
+    assert check("-auth", users, "-join-as", "node") == []
+    assert "has no user nod " in check("-auth", users, "-join-as", "nod")[0]
+    reaping = ["-http-cert", files.certificate, "-http-key", files.key, "-http-ca-cert", files.ca,
+               "-http-verify-client", "-raft-reap-node-timeout", "1h"]
+    assert "-node-verify-client or -join-as" in check(*reaping)[0]
+    assert check(*reaping, "-auth", users, "-join-as", "node") == []
+
+
 def flag_of(settings):
     """The flag that takes such a file; None if it is none."""
     first = settings[0] if isinstance(settings, list) else settings
