@@ -47,14 +47,14 @@ Status add_keys(const Context& context, backup::BackupConfig& config) {
 }
 
 // Whether the files are those of a container that gets its data from its own backups at each start.
-// rqlite has neither of the two keys, so a node with its files never depends on a handover.
+// rqlite lacks continue_if_missing, so a node with its files never depends on a handover.
 bool needs_handover(const Context& context, const backup::BackupConfig& config) {
   if (context.restore_file.empty() || !config.backup_at_stop) return false;
   // A start that needs this file reports its errors.
   const Result<backup::RestoreConfig> restore =
       backup::read_restore_config(context.restore_file, context.files, context.environment);
   return restore.ok() && text_of(restore->place) == text_of(config.place) &&
-         (config.history > Nanos::zero() || restore->continue_if_missing);
+         restore->continue_if_missing;
 }
 
 }  // namespace

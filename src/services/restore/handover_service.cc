@@ -31,6 +31,7 @@ HandoverService::HandoverService(const backup::BackupConfig& config, archive::No
     : place_(config.place),
       leave_timeout_(std::max(config.stop_timeout, kHandoverCallTimeout)),
       has_archive_(config.history > Nanos::zero()),
+      is_requested_(config.handover.has_value()),
       names_(std::move(names)),
       context_(context),
       clock_(context.clock),
@@ -62,8 +63,13 @@ void HandoverService::start(Parts parts) {
   pause_->change([&] { parts_.emplace(std::move(parts)); });
 }
 
-void HandoverService::await_claim() {
+void HandoverService::await_claim(bool may_give_up) {
   (void)pause_->wait([this] { return is_decided_; }, later(clock_.now(), kHandoverCallTimeout));
+  MutexLock lock(decision_mutex_);
+  if (is_requested_ || !may_give_up || is_decided()) return;
+  warn("uploader", "this node takes writes before {} has shown that no other cluster does",
+       text_of(place_));
+  open_for_writes(backup::Owner::kUnknown);
 }
 
 bool HandoverService::is_decided() {
@@ -159,13 +165,19 @@ void HandoverService::find_cluster() {
 }
 
 void HandoverService::admit_writes() {
-  owner_ = handover_->is_owner() ? backup::Owner::kThis : backup::Owner::kUnknown;
+  MutexLock lock(decision_mutex_);
+  open_for_writes(handover_->is_owner() ? backup::Owner::kThis : backup::Owner::kUnknown);
+}
+
+void HandoverService::open_for_writes(backup::Owner owner) {
+  owner_ = owner;
   parts_->node.store.database().refuse_writes(false);
   parts_->node.hold_back_writes("");
   pause_->change([this] { is_decided_ = true; });
 }
 
 void HandoverService::end_writes(const std::string& why) {
+  MutexLock lock(decision_mutex_);
   owner_ = backup::Owner::kAnother;
   parts_->node.refuse_writes(why);
   parts_->node.store.database().refuse_writes(true);
@@ -196,6 +208,7 @@ std::optional<backup::Origin> HandoverService::origin() {
 }
 
 Status HandoverService::may_restore() {
+  if (!is_requested_) return invalid(R"(it gives up its data only with "handover": true)");
   // Members cannot agree to drop their data: one that did would join the others again.
   if (parts_->node.store.member().membership().entries().size() > 1) {
     return invalid("its cluster has several members");

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/base/thread.h"
@@ -48,7 +49,9 @@ class HandoverService final : private archive::Handover::Node {
   // the storage has shown that no other cluster takes any.
   void start(Parts parts);
   // Waits briefly until that is decided.
-  void await_claim();
+  // `may_give_up`: the node has restored nothing. Unless the operator has asked for handovers, it
+  // then takes writes if the storage does not decide in time, as a running node would.
+  void await_claim(bool may_give_up);
   [[nodiscard]] bool is_decided();
   // `is_archived`: all writes of this node are, so the next cluster need not wait for it. The error
   // says why the node cannot tell whether it has missed a handover.
@@ -66,6 +69,7 @@ class HandoverService final : private archive::Handover::Node {
   void find_cluster();
   Status poll();
   void leave();
+  void open_for_writes(backup::Owner owner) REQUIRES(decision_mutex_);
   [[nodiscard]] archive::NodeNames names_in(std::string cluster) const;
   [[nodiscard]] archive::Bucket bucket() const { return {storage_.front(), name_of(place_)}; }
 
@@ -79,6 +83,9 @@ class HandoverService final : private archive::Handover::Node {
   const backup::Place place_;
   const Nanos leave_timeout_;
   const bool has_archive_;
+  // The file sets the key. A node that takes part by default may well have a disk, so it neither
+  // depends on the storage nor gives up its data.
+  const bool is_requested_;
   const archive::NodeNames names_;
   const Context& context_;
   const Clock& clock_;
@@ -87,6 +94,9 @@ class HandoverService final : private archive::Handover::Node {
   // Until the node serves, a scheduled backup might displace the writes of another cluster.
   std::atomic<backup::Owner> owner_{backup::Owner::kAnother};
   std::atomic<Resume> resume_{Resume::kNot};
+
+  // Orders the decisions about writes, which two threads make. Comes before the lock of `pause_`.
+  Mutex decision_mutex_;
 
   // Guarded by the lock of `pause_`.
   std::string taken_for_;  // the cluster for which take() has succeeded

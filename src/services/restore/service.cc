@@ -13,6 +13,7 @@ namespace rqlite::restore {
 Service::Service(Context context) : context_(std::move(context)) {}
 
 Status Service::prepare_restore(raft::RaftId member, bool may_restore) {
+  may_restore_ = may_restore;
   handover_ = backups_.make_handover(member);
   if (handover_) restore_.take_over_with(*handover_);
   return may_restore ? restore_.prepare() : Status();
@@ -26,7 +27,7 @@ void Service::open(OpenNode node) {
 void Service::start() {
   restore_.run(*node_);
   // First, or an overdue backup would be skipped.
-  if (handover_ && !context_.stop.stop_requested()) handover_->await_claim();
+  if (handover_ && !context_.stop.stop_requested()) handover_->await_claim(!may_restore_);
   backups_.start(*node_,
                  [this] { return handover_ ? handover_->owner() : backup::Owner::kUnknown; });
 }

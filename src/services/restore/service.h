@@ -75,6 +75,7 @@ class Service {
   AutoRestore restore_{context_};
   FinalUpload* final_upload_ = nullptr;
   TimePoint next_step_down_;
+  bool may_restore_ = false;
 };
 
 }  // namespace rqlite::restore

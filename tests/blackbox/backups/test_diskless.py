@@ -27,9 +27,10 @@ FILE, COMMAND = re.findall(r"```\w*\n(.*?)```", SECTION, re.S)[:2]
 
 @pytest.fixture
 def documented(home):
-    """The manual's flags, for its file with another storage."""
+    """The manual's flags, for its file with another storage. None leaves a key out."""
     def flags(place, **settings):
-        (home / "storage.json").write_text(json.dumps(json.loads(FILE) | place | settings))
+        keys = json.loads(FILE) | place | settings
+        (home / "storage.json").write_text(json.dumps({k: v for k, v in keys.items() if v is not None}))
         return [word if word.startswith("-") else str(home / word) for word in COMMAND.split()[1:-1]]
 
     return flags
@@ -184,8 +185,40 @@ def test_deployment_with_the_least_keys_loses_no_write(voters, make_member, home
 
 def test_node_that_restores_from_another_storage_takes_no_part_in_handovers(start, documented, backups, home):
     restore = backups.restore(directory(home / "elsewhere"), continue_if_missing=True)
-    archive(start([*restore, *documented(directory(home / "b"))[2:]]), TABLE)
+    archive(start([*restore, *documented(directory(home / "b"), handover=None)[2:]]), TABLE)
     assert not list(home.glob("*/history/handover-*"))
+
+
+def test_copy_of_a_cluster_with_disks_takes_nothing_over(start, documented, home):
+    flags = documented(directory(home / "b"), handover=None, continue_if_missing=None)
+    production = start(flags[2:])
+    archive(production, TABLE)
+    start(flags)
+    assert not list(home.glob("*/history/handover-*"))
+    production.client.must([INSERT, "a"])
+
+
+def test_without_the_key_a_node_with_data_does_not_depend_on_the_storage(start, documented, s3):
+    node = start(documented(s3.place(), handover=None))
+    archive(node, TABLE)
+    assert node.stop() == 0
+    s3.process.send_signal(signal.SIGSTOP)
+    node.start()
+    node.client.must([INSERT, "a"])
+    s3.process.send_signal(signal.SIGCONT)
+    assert node.stop() == 0
+    assert len(start(documented(s3.place(), handover=None)).client.rows(SELECT)) == 1
+
+
+def test_without_the_key_a_node_never_gives_up_its_data(start, documented, home):
+    flags = documented(directory(home / "b"), handover=None)
+    old = start(flags)
+    archive(old, TABLE, [INSERT, "a"])
+    new = start(flags)
+    new.client.must("DELETE FROM t")
+    assert new.stop() == 0
+    eventually(lambda: "gives up its data only with" in old.log(), within=60)
+    assert len(old.client.rows(SELECT)) == 1
 
 
 def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, documented, home):
