@@ -110,6 +110,17 @@ Status SideBackups::download(File& to, const std::string& folder) {
   return writer.write();
 }
 
+void SideBackups::warn_of_others() {
+  const Result<std::vector<std::string>> found = storage_.list();
+  if (!found.ok()) return;  // the right to list is optional
+  for (const std::string& each : *found) {
+    if (!is_side_name(each, name_, Side::kUndecided)) continue;
+    warn("uploader",
+         "another cluster has stored the side backup {}. Restores fail until you move or delete it",
+         each);
+  }
+}
+
 void SideBackups::remove_undecided(const std::string& cluster) {
   const std::string name = side_name(name_, Side::kUndecided, cluster);
   const Result<std::optional<Stored>> there = storage_.find(name);

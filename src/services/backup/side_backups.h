@@ -53,6 +53,8 @@ class SideBackups {
   Status copy_aside(const Stored& stored, const std::string& path);
   // Deletes the undecided side backup of `cluster`, if there is one. Logs a failure.
   void remove_undecided(const std::string& cluster);
+  // Tells the operator of a side backup that would stop a restore, before one is needed.
+  void warn_of_others();
 
  private:
   // What the record says in place of the cluster, because the operator may change the storage.

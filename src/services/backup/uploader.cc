@@ -179,7 +179,7 @@ void Uploader::check() {
         last.ok() ? "there is no backup yet" : last.error().text());
     count([](UploadReport& report) { report.unknown_there++; });
   }
-  report_attempt(make_backup(claim, last, Occasion::kInterval));
+  report_attempt(make_backup(claim, last, Occasion::kDue));
 }
 
 void Uploader::serve_archive(bool is_urgent) {
@@ -189,7 +189,8 @@ void Uploader::serve_archive(bool is_urgent) {
   if (version.index == 0) return;
   Claim claim = claim_of(version);
   const Result<std::optional<Stored>> last = look(claim);
-  const Status status = make_backup(claim, last, Occasion::kArchive);
+  const Status status =
+      make_backup(claim, last, is_urgent ? Occasion::kUrgentArchive : Occasion::kArchive);
   report_attempt(status);
   const bool has_helped = status.ok() && !deps_.archive->wants_backup();
   extra_pause_ =
@@ -222,7 +223,7 @@ Status Uploader::store_last(const Version& version) {
   if (!may_back_up) {
     return {Code::kNoLeader, "only the node that has led last can store the last backup"};
   }
-  Status status = make_backup(claim, last, Occasion::kStop);
+  Status status = make_backup(claim, last, Occasion::kDue);
   // A handover tries again every second.
   if (std::exchange(last_backup_failure_, status.text()) != status.text() || status.ok()) {
     report_attempt(status);
@@ -282,7 +283,7 @@ Status Uploader::make_backup(Claim claim, const Result<std::optional<Stored>>& l
   if (Status allowed = may_store(last, claim); !allowed.ok()) {
     // The archive asks for its backup too often, and cannot continue from a side backup.
     if (previous && occasion != Occasion::kArchive) {
-      allowed = store_beside(allowed, previous->version, claim, occasion);
+      allowed = store_beside(allowed, previous->version, claim);
     }
     count([](UploadReport& report) { report.failed_uploads++; });
     return allowed;
@@ -291,7 +292,7 @@ Status Uploader::make_backup(Claim claim, const Result<std::optional<Stored>>& l
   const bool displaces = retention_ || (daily_copies_ && daily_copies_->is_due());
   Result<Copy> made = copy(/*checks=*/displaces);
   if (!made.ok()) return made.error();
-  made->is_extra = occasion == Occasion::kArchive;
+  made->is_extra = occasion != Occasion::kDue;
   made->displaces = displaces;
   const Status status = upload(*made, claim, previous);
   free_gently(*made->content, deps_.clock, deps_.sleeper);
@@ -312,7 +313,7 @@ Status Uploader::spare(const Stored& late) {
   return {};
 }
 
-std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim, Occasion occasion) {
+std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) {
   // A copy of this cluster would use the same name, and another database has no business there.
   if (last.cluster == claim.cluster || !check_name(last, claim).ok() ||
       !config_.encryption.may_follow(last.seal.recipients).ok()) {
@@ -321,11 +322,8 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim, 
   const std::optional<std::uint64_t> stored = sides_.stored_index(claim.cluster);
   if (stored && (*stored >= claim.changed || deps_.database.has_nothing_new())) return std::nullopt;
   if (deps_.archive == nullptr) {
-    // Only a successor may follow this cluster's backups. If this cluster goes on nevertheless, the
-    // successor may be a copy that nobody wants.
-    const bool has_ended =
-        deps_.owner() == Owner::kAnother || (stored && occasion == Occasion::kStop);
-    return has_ended ? Side::kSuperseded : Side::kUndecided;
+    // Without a handover, a successor may be a copy that nobody wants.
+    return deps_.owner() == Owner::kAnother ? Side::kSuperseded : Side::kUndecided;
   }
   // Restores have rules for the clusters that the archive connects.
   if (stored) return std::nullopt;
@@ -337,9 +335,8 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim, 
   return is_related.ok() && !*is_related ? std::optional(Side::kUndecided) : std::nullopt;
 }
 
-Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim,
-                              Occasion occasion) {
-  const std::optional<Side> side = side_for(last, claim, occasion);
+Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim) {
+  const std::optional<Side> side = side_for(last, claim);
   if (!side) return refusal;
   const std::string name = side_name(name_of(config_.place), *side, claim.cluster);
   if (const Status stored = store_side_backup(name, claim); !stored.ok()) {
@@ -464,6 +461,7 @@ Status Uploader::upload(const Copy& made, const Claim& claim, const std::optiona
       format_duration(took));
   // First, because a node that stops has little time for its last writes.
   if (deps_.archive != nullptr) deps_.archive->after_backup();
+  sides_.warn_of_others();
   if (!made.displaces || !is_sound(name, made.copied.check)) return {};
   if (retention_) prune(name, claim);
   if (daily_copies_) {

@@ -141,7 +141,11 @@ class Uploader {
 
  private:
   // Why a backup is made.
-  enum class Occasion : std::uint8_t { kInterval, kArchive, kStop };
+  enum class Occasion : std::uint8_t {
+    kDue,            // an interval has passed, or the node stops
+    kArchive,        // the archive needs a new base
+    kUrgentArchive,  // likewise, and a stop, a handover or a load waits for it
+  };
 
   void count(const std::function<void(UploadReport&)>& change) EXCLUDES(mutex_);
   void report_attempt(const Status& status) EXCLUDES(mutex_);
@@ -187,10 +191,10 @@ class Uploader {
   // Makes sure that `late`, for which is_late() holds, outlasts the next backup.
   Status spare(const Stored& late);
   // The kind of side backup for data that may not follow `last`; nullopt: it gets none.
-  std::optional<Side> side_for(const Version& last, const Claim& claim, Occasion occasion);
+  std::optional<Side> side_for(const Version& last, const Claim& claim);
   // Stores that side backup, unless the storage has it. Returns `refusal` with the outcome.
-  Status store_beside(const Status& refusal, const Version& last, const Claim& claim,
-                      Occasion occasion) EXCLUDES(mutex_);
+  Status store_beside(const Status& refusal, const Version& last, const Claim& claim)
+      EXCLUDES(mutex_);
   Status store_side_backup(const std::string& name, const Claim& claim) EXCLUDES(mutex_);
   Status upload(const Copy& made, const Claim& claim, const std::optional<Stored>& last)
       EXCLUDES(mutex_);

@@ -56,7 +56,7 @@ Status BackupDownload::run(const TakeOver& take_over) {
   };
   const archive::Reader reader{storages_.all(), name_of(config_.place), identities, progress_};
   if (take_over) {
-    Status status = check_keys_and_engine(reader);
+    Status status = check_before_takeover(reader);
     if (status.ok()) status = take_over(storages_);
     if (status.code() == Code::kInvalid) has_found_data_ = true;
     RETURN_IF_ERROR(status);
@@ -111,7 +111,9 @@ Status BackupDownload::run(const TakeOver& take_over) {
 
 // A new cluster that cannot restore must not end the old cluster's writes. Other errors may be gone
 // once the old cluster has handed over.
-Status BackupDownload::check_keys_and_engine(const archive::Reader& reader) {
+Status BackupDownload::check_before_takeover(const archive::Reader& reader) {
+  const Status chosen = backup::choose_backup(config_, storages_.front()).status();
+  if (chosen.code() == Code::kInvalid) return chosen;
   const Result<archive::Plan> plan =
       plan_restore(reader.bucket(), config_, archive::Goal::of(config_), "");
   if (!plan.ok()) return {};

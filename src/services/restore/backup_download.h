@@ -61,7 +61,7 @@ class BackupDownload {
 
  private:
   Status run(const TakeOver& take_over);
-  Status check_keys_and_engine(const archive::Reader& reader);
+  Status check_before_takeover(const archive::Reader& reader);
   Status replay(const archive::Reader& reader, const archive::Plan& plan, const std::string& path);
 
   const Context& context_;

@@ -221,6 +221,21 @@ def test_without_the_key_a_node_never_gives_up_its_data(start, documented, home)
     assert len(old.client.rows(SELECT)) == 1
 
 
+def test_side_backup_of_a_stray_cluster_stops_a_deployment_before_the_takeover(
+        start, make_node, documented, home):
+    flags = documented(directory(home / "b"), stop_timeout="3s")
+    old = start(flags)
+    archive(old, TABLE)
+    (home / "stray.json").write_text(json.dumps(json.loads((home / "storage.json").read_text())
+                                                | {"handover": False}))
+    stray = start(["-auto-backup", str(home / "stray.json")])
+    stray.client.must("CREATE TABLE stray(a)")
+    assert stray.stop() == 1 and "is in the side backup" in stray.log()
+    code, log = make_node(*flags).fail_to_start()
+    assert code == 1 and "two clusters have stored backups there" in log
+    archive(old, [INSERT, "a"])
+
+
 def test_old_container_says_why_it_refuses_writes_also_after_a_restart(start, documented, home):
     flags = documented(directory(home / "b"))
     old = start(flags)

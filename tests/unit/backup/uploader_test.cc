@@ -532,14 +532,23 @@ TEST_F(UploaderTest, NewerLastBackupSatisfiesAFollowerButNotALeaderWithOldData) 
   EXPECT_TRUE(uploader_->back_up_last().ok());
 }
 
-TEST_F(UploaderTest, LastBackupThatASuccessorOvertakesIsStoredBesideItAndBlocksNoRestore) {
+TEST_F(UploaderTest, LastBackupThatASuccessorOvertakesIsStoredBesideIt) {
   uploader_->check();
   database_.now.index++;
   database_.on_copy = [this] { storage_.add("db", {3, "successor"}); };
   EXPECT_EQ(uploader_->back_up_last().code(), Code::kUnavailable);
   uploader_->check();
   EXPECT_EQ(uploader_->back_up_last().code(), Code::kFailed);
+  EXPECT_THAT(storage_.names(), ElementsAre("cluster-c_db", "db")) << "it may be a copy for tests";
+  is_superseded_ = true;
+  EXPECT_EQ(uploader_->back_up_last().code(), Code::kFailed);
   EXPECT_THAT(storage_.names(), ElementsAre("db", "superseded-c_db"));
+}
+
+TEST_F(UploaderTest, WarnsOfASideBackupThatWouldStopARestore) {
+  storage_.add("cluster-0b3c5d7e-1111-4222-8333-444455556666_db", {3, "stray"});
+  uploader_->check();
+  EXPECT_THAT(log_.lines().back(), HasSubstr("Restores fail until you move or delete it"));
 }
 
 TEST_F(UploaderTest, LastBackupBesideAStrangersStaysUndecided) {

@@ -81,13 +81,12 @@ TEST_P(WithoutArchiveTest, ContainerThatStopsAfterItsSuccessorHasStoredABackupFa
   turn_handover_off();
   simulate([&] {
     Container& old = deploy(kWrites);
-    Container& next = deploy(kWrites);
-    stop_cleanly(next);
+    stop_cleanly(deploy(kWrites));
     old.terminate();
     settle();
     EXPECT_EQ(old.exit_status(), 1);
-    EXPECT_THAT(deploy(kNeverWrites).lacks(rows_of(next)), IsEmpty());
-    EXPECT_THAT(log(), HasSubstr("Get them from the backup superseded-"));
+    EXPECT_FALSE(deploy(kNeverWrites).takes_writes());
+    EXPECT_THAT(log(), HasSubstr("two clusters have stored backups there"));
   });
 }
 
