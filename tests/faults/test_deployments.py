@@ -34,8 +34,6 @@ FAILED_DEPLOYMENTS = int(os.environ.get("FAILED_DEPLOYMENTS", "2"))
 OUTAGE_SECONDS = int(os.environ.get("OUTAGE_SECONDS", "15"))
 SECTION = (ROOT / "docs/operations/restore.md").read_text().split("## A container without a disk")[1]
 SETTINGS = json.loads(re.search(r"```json\n(.*?)```", SECTION, re.S)[1])
-if EARLIER:
-    SETTINGS["handover"] = True  # it is no default there
 # The time between two uploads, and an allowance for the upload itself.
 LOST_BY_A_KILL = 1.5
 

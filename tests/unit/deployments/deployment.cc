@@ -23,7 +23,7 @@ constexpr int kRunbookStepsMax = 3;
 
 // The manual's file for a container without a disk, or one with fewer keys.
 std::string storage_file(bool prunes_soon, bool has_timestamps, bool has_archive) {
-  std::string keys = has_archive ? R"("history": "1s", )" : "";
+  std::string keys = has_archive ? R"("history": "1s", "handover": true, )" : "";
   if (has_timestamps) {
     keys += fmt::format(R"("timestamp": true, "keep": {}, "prune_predecessors": true,)",
                         prunes_soon ? 2 : 48);

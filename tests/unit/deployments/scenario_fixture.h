@@ -91,7 +91,7 @@ class ScenarioTest : public ::testing::Test {
   [[nodiscard]] const std::string& log() const { return log_; }
 
   // Of the storage file, beside the required ones, each with a comma after it.
-  std::string keys_ = R"("timestamp": true, "history": "1s", )";
+  std::string keys_ = R"("timestamp": true, "history": "1s", "handover": true, )";
 
  private:
   static constexpr std::uint64_t kSeed = 1;
