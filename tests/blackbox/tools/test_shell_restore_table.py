@@ -50,6 +50,20 @@ def test_recipe_replaces_only_that_table(shop, tmp_path):
     assert not list(tmp_path.glob("backup.sqlite-*"))
 
 
+@pytest.mark.parametrize(("mishap", "next_id"), [("DELETE FROM counted", 4), ("DROP TABLE counted", 3)])
+def test_autoincrement_gives_no_id_twice(shop, tmp_path, mishap, next_id):
+    client, run = shop
+    add = "INSERT INTO counted DEFAULT VALUES"
+    client.must("CREATE TABLE counted(id INTEGER PRIMARY KEY AUTOINCREMENT)", add, add,
+                "DELETE FROM counted WHERE id = 2")
+    (tmp_path / "backup.sqlite").write_bytes(client.send("GET", "/db/backup").body)
+    client.must(add, mishap)
+    assert run("rqlite '.restore-table backup.sqlite counted'").returncode == 0
+    client.must(add)
+    assert client.column("SELECT id FROM counted") == [1, next_id]
+    assert client.column("SELECT name FROM sqlite_sequence") == ["counted"]
+
+
 def test_contentless_index_is_restored(shop):
     client, run = shop
     client.must("INSERT INTO search(search) VALUES('delete-all')")

@@ -1,7 +1,11 @@
 #include "storage/sqlite/text/table_restore.h"
 
+#include <fmt/format.h>
+
 #include <array>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "common/base/text.h"
@@ -27,6 +31,36 @@ Result<std::string> name_in_file(Connection& connection, const std::string& tabl
   return name;
 }
 
+struct Counter {
+  std::string table;  // as an SQL literal
+  std::int64_t value = 0;
+};
+
+// The table's counter for AUTOINCREMENT in the file; nullopt if it is not declared with that.
+std::optional<Counter> counter_in_file(Connection& connection, const std::string& name) {
+  std::optional<Counter> counter;
+  // This fails if no table of the file has AUTOINCREMENT.
+  (void)connection.for_each_row(
+      "SELECT name, quote(name), coalesce(seq, 0) FROM sqlite_schema "
+      "LEFT JOIN sqlite_sequence USING(name) WHERE type = 'table' AND sql LIKE '%autoincrement%'",
+      [&](const Statement& row) {
+        if (row.column(0).bytes != name) return;
+        counter = Counter{std::string(row.column(1).bytes), row.column(2).integer};
+      });
+  return counter;
+}
+
+// DROP TABLE forgets the cluster's counter, and other tables may refer to the IDs that it has
+// given out since the backup. The helper table also makes sure that sqlite_sequence exists.
+constexpr std::string_view kSaveCounter =
+    "CREATE TABLE restored_table_counter(seq INTEGER PRIMARY KEY AUTOINCREMENT);\n"
+    "INSERT INTO restored_table_counter SELECT max({1}, coalesce(max(seq), 0)) "
+    "FROM sqlite_sequence WHERE name = {0} COLLATE NOCASE;\n";
+constexpr std::string_view kSetCounter =
+    "DELETE FROM sqlite_sequence WHERE name = {0};\n"
+    "INSERT INTO sqlite_sequence SELECT {0}, seq FROM restored_table_counter;\n"
+    "DROP TABLE restored_table_counter;\n";
+
 }  // namespace
 
 Result<std::string> text_to_restore_table(const std::string& path, const std::string& table) {
@@ -51,6 +85,10 @@ Result<std::string> text_to_restore_table(const std::string& path, const std::st
                    std::string(last.substr(kUnreadableRows.size())));
   }
   text.insert(kDumpStart.size(), "DROP TABLE IF EXISTS " + sql::quoted_name(*name) + ";\n");
+  if (const std::optional<Counter> counter = counter_in_file(**file, *name)) {
+    text.insert(text.rfind("COMMIT;"), fmt::format(kSetCounter, counter->table));
+    text.insert(kDumpStart.size(), fmt::format(kSaveCounter, counter->table, counter->value));
+  }
   return text;
 }
 
