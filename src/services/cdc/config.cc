@@ -117,7 +117,10 @@ Status read_object(const ConfigObject& from, Config& config) {
   mistakes.add(from.read("endpoint", config.endpoint));
   mistakes.add(from.read("service_id", config.service_id));
   mistakes.add(from.read("row_ids_only", config.row_ids_only));
-  mistakes.add(from.read_protection("table_filter", config.table_filter));
+  // In rqlite, null means all tables.
+  if (from.has("table_filter")) {
+    mistakes.add(from.read_protection("table_filter", config.table_filter));
+  }
   mistakes.add(read_tls(from, config.tls));
   mistakes.add(read_headers(from, config.headers));
   mistakes.add(read_count(from, "max_batch_size", config.batch_size));
