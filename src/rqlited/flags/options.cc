@@ -482,7 +482,7 @@ CommandLine parse_command_line(const std::vector<std::string>& arguments,
     // The check goes on after a mistake, and an error about this file would quote the private key.
     if (age::contains_identity(options.auto_backup_identity)) options.auto_backup_identity.clear();
     // The operator has then forgotten the node's flags, and "valid" would mislead.
-    if (options.data_directory.empty() && flags.settings().size() == 1) {
+    if (mistakes.empty() && options.data_directory.empty() && flags.settings().size() == 1) {
       note(mistakes, "there is nothing to check: add -check to the node's own command line");
     }
     line.is_check = true;
