@@ -7,7 +7,6 @@ import re
 
 from guards import routes_of_the_program
 from node import ROOT
-from route_table import table_of_the_manual
 
 DESCRIPTION = (ROOT / "docs/reference/openapi.yaml").read_text()
 
@@ -46,7 +45,8 @@ def test_operations_name_permissions_of_their_routes():
 
 def parameters_of(operation):
     shared = blocks(blocks(blocks(DESCRIPTION, 0)["components"], 2)["parameters"], 4)
-    text = operation + "".join(shared[name] for name in re.findall(r"#/components/parameters/(\w+)", operation))
+    referenced = re.findall(r"#/components/parameters/(\w+)", operation)
+    text = operation + "".join(shared[name] for name in referenced)
     return set(re.findall(r"name: (\w+)\n +in: query", text))
 
 

@@ -45,7 +45,8 @@ def test_mistake_is_refused_with_the_way_out(client):
 
 
 def test_backup_never_has_more_tables_than_were_named(client):
-    for query, advice in [("tables=t", "fmt=sql"), ("fmt=sql&table=t", "'tables'"), ("fmt=sql&tables=", "names"),
+    for query, advice in [("tables=t", "fmt=sql"), ("fmt=sql&table=t", "'tables'"),
+                          ("fmt=sql&tables=", "names"),
                           ("fmt=dump&tables=t", "sql"), ("noleader&tables=t", "fmt=sql"),
                           ("fmt=sql&tables=t,ordrs", "no such table or view: ordrs")]:
         reply = client.send("GET", "/db/backup?" + query)
@@ -63,7 +64,8 @@ def test_atomic_is_a_transaction_and_false_is_off(client):
 
 
 def test_parameters_of_libraries_webhooks_and_browsers_pass(client):
-    assert client.send("POST", "/db/execute/?timings&level=weak&freshness=1s", ["INSERT INTO t VALUES(2)"]).status == 200
+    target = "/db/execute/?timings&level=weak&freshness=1s"
+    assert client.send("POST", target, ["INSERT INTO t VALUES(2)"]).status == 200
     webhook = "event=up&level=info&key=k&user=u&from=a&transaction_id=1&redirect=https%3A%2F%2Fa&at=1"
     assert client.send("POST", "/db/rows/t?" + webhook, {"a": 3}).status == 200
     for target in ("/db/query?q=SELECT%201&_=123", "/status?_=123", "/db/queue/failed?_=123"):
@@ -88,6 +90,7 @@ def test_body_that_follows_a_head_without_a_length_is_not_confirmed(node, client
             connection.sendall(f"POST {target} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
             assert connection.recv(4096).startswith(b"HTTP/1.1 411 "), target
     with node.connect() as connection:
-        connection.sendall(f"POST /db/transaction/{name}/rollback HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+        head = f"POST /db/transaction/{name}/rollback HTTP/1.1\r\nHost: localhost\r\n\r\n"
+        connection.sendall(head.encode())
         assert connection.recv(4096).startswith(b"HTTP/1.1 200 ")
     assert rows(client) == [1]

@@ -159,7 +159,9 @@ def test_restart_finds_stored_backup_and_other_cluster_does_not_replace_it(start
 def test_cluster_that_loaded_a_backup_stores_beside_it(start, make_node, backups, home, request, kind,
                                                        settings):
     def named(name):
-        return directory(home / "place", name) if kind == "directory" else request.getfixturevalue(kind).place(name)
+        if kind == "directory":
+            return directory(home / "place", name)
+        return request.getfixturevalue(kind).place(name)
 
     old = start(*backups.backup(named("db"), **settings))
     old.client.must(TABLE, "INSERT INTO foo(name) VALUES('old')")
@@ -170,7 +172,8 @@ def test_cluster_that_loaded_a_backup_stores_beside_it(start, make_node, backups
     assert new.client.send("POST", "/db/load", content).status == 200
     new.client.must("INSERT INTO foo(name) VALUES('new')")
     wait_for(new, "num_uploads_fail", count=counts(new)["num_uploads_fail"] + 4)
-    cluster, side = eventually(lambda: re.search(r'"replaces": "(\S+)".* side backup (\S+)$', new.log(), re.M)).groups()
+    advice = re.compile(r'"replaces": "(\S+)".* side backup (\S+)$', re.M)
+    cluster, side = eventually(lambda: advice.search(new.log())).groups()
     assert "rqlite_backup_failing 1\n" in new.client.send("GET", "/metrics").text
     new.kill()
 
@@ -282,9 +285,9 @@ def test_restored_cluster_replaces_the_backup_that_it_began_with(start, s3, back
     # The old cluster is alive after all.
     old.start()
     old.client.must("INSERT INTO foo(name) VALUES('late')")
-    eventually(lambda: "the last backup there is of another cluster" in old.log())
-    assert start(*backups.restore(s3.place())).client.column("SELECT name FROM foo") == [
-        "precious", "more"]
+    side = eventually(lambda: re.search(r"is in the side backup (\S+)$", old.log(), re.M))[1]
+    assert names_in(plain(gzip.decompress(s3.get("db.gz")))) == ["precious", "more"]
+    assert names_in(plain(gzip.decompress(s3.get(side)))) == ["precious", "late"]
 
 
 def test_recovered_cluster_continues_its_backups(make_member, backups, home):

@@ -8,7 +8,8 @@ import pytest
 from node import ROOT
 
 PAGES = "".join((ROOT / "docs/operations" / page).read_text() for page in ("backups.md", "restore.md"))
-NIGHTLY, EVERYTHING, ONE_TABLE = re.findall(r"```sh\n(.*?)```", PAGES, re.S)
+# tools/test_shell_restore_table.py runs the third.
+NIGHTLY, EVERYTHING, _ = re.findall(r"```sh\n(.*?)```", PAGES, re.S)
 
 
 @pytest.fixture
@@ -38,14 +39,6 @@ def test_documented_recipe_restores_all_tables(saved, run):
     assert (done.returncode, "error" in done.stdout) == (0, False), done
     assert saved.column("SELECT a FROM orders") == ["it's old"]
     assert saved.column("SELECT a FROM customers") == []
-
-
-def test_documented_recipe_restores_one_table(saved, run):
-    done = run(ONE_TABLE)
-    assert (done.returncode, "error" in done.stdout) == (0, False), done
-    assert saved.column("SELECT a FROM orders") == ["it's old"]
-    assert saved.column("SELECT a FROM customers") == ["new"]
-    assert saved.value("SELECT count(*) FROM sqlite_schema WHERE name = 'by_a'") == 1
 
 
 def test_nightly_script_deletes_old_backups_and_leaves_no_partial_file(node, run, home):

@@ -67,7 +67,8 @@ def test_discard_by_error_keeps_rows_that_failed_for_another_reason(start_queue)
     node.stop()
     node.start()
     client = node.client
-    assert [(each["error"], each.get("other_error")) for each in client.queue_report()["dead_letter_summary"]] == [
+    summary = client.queue_report()["dead_letter_summary"]
+    assert [(each["error"], each.get("other_error")) for each in summary] == [
         (duplicate, None), (duplicate, "table log has no column named unit")]
     discard = f"/db/queue/failed?to={last}&error={quote(duplicate)}"
     assert client.send("DELETE", discard).json == {"removed": 1}

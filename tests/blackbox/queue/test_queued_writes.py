@@ -11,7 +11,8 @@ import pytest
 from figures import value
 from node import eventually
 from pause import paused
-from queues import ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, has_timed_out, in_background, lines, run_threads
+from queues import (ACCEPTED, BATCHES, HOLD, INSERT, MEMORY_ONLY, STEP, has_timed_out, in_background, lines,
+                    run_threads)
 from tables import BAYS, CREW
 from waiting import overtaking_queued_write
 
@@ -429,7 +430,8 @@ def test_spool_is_synced_before_a_timeout_is_reported(start_pausable, path, body
 def test_wait_outlasts_its_timeout_while_the_request_is_only_in_memory(start_pausable):
     node = start_pausable(*MEMORY_ONLY)
     with paused(node):
-        waiting, replies = in_background(lambda: node.new_client().queue([[INSERT, "a"]], "wait", timeout="1ms"))
+        waiting, replies = in_background(
+            lambda: node.new_client().queue([[INSERT, "a"]], "wait", timeout="1ms"))
         eventually(lambda: node.client.queue_report()["in_flight"] == 1)
         assert node.client.queue([], "wait", timeout="50ms").status == 408
         assert not replies

@@ -264,7 +264,7 @@ def failure(make_node, *sources):
 def test_missing_extension_path_is_fatal(given, named):
     done = run("-extensions-path", given, "-raft-addr", "localhost:4001", "d")
     assert (done.returncode, done.stdout) == (1, "")
-    assert done.stderr == f"fatal: extension path does not exist: {named}\n"
+    assert done.stderr == f"fatal: extension path does not exist: {named}".rstrip() + "\n"
 
 
 def test_missing_data_directory_is_reported_before_extension_path():

@@ -120,12 +120,15 @@ def routes_of_the_program():
     routes = []
     for row in re.split(r"^ {6}\{", table, flags=re.M)[1:]:
         path, prefix, methods, needed = re.match(
-            r'"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*(?:or_limited\()?\{([^}]*)\}', row).groups("")
+            r'"([^"]*)",\s*(true|false),\s*(?:"([^"]*)"|\{\}),\s*(?:or_limited\()?\{([^}]*)\}',
+            row).groups("")
         taken = re.findall(r"\w+", "".join(re.findall(r"takes\(\{([^}]*)\}", row)))
+        parameters = frozenset(name for each in taken for name in lists.get(each, each).split())
         routes.append(ProgramRoute(path, prefix == "true", methods.split(),
                                    [spelled[each.strip()[1:].lower()] for each in needed.split(",") if each],
-                                   frozenset(name for each in taken for name in lists.get(each, each).split())))
-    assert len(routes) == len(re.findall(r"\b(?:local|routed|delegated)\(", table)), "the table has another form"
+                                   parameters))
+    handlers = re.findall(r"\b(?:local|routed|delegated)\(", table)
+    assert len(routes) == len(handlers), "the table has another form"
     return routes
 
 

@@ -43,10 +43,17 @@ class S3(Server):
                                       "path": path, "access_key_id": "key",
                                       "secret_access_key": "secret", **more}}
 
+    def _curl(self, path, *options, content=None):
+        return subprocess.run(["curl", "-fsS", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "key:secret",
+                               "-H", "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD", *options,
+                               f"http://{self.address}/rq/{path}"],
+                              input=content, stdout=subprocess.PIPE, check=True).stdout
+
     def put(self, path, content):
-        subprocess.run(["curl", "-fsS", "--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "key:secret",
-                        "-H", "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD", "--data-binary", "@-", "-X", "PUT",
-                        f"http://{self.address}/rq/{path}"], input=content, check=True)
+        self._curl(path, "--data-binary", "@-", "-X", "PUT", content=content)
+
+    def get(self, path):
+        return self._curl(path)
 
 
 class Gcs(Server):

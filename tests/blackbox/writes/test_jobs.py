@@ -164,7 +164,7 @@ def test_invalid_file_stops_the_start_and_changes_nothing_later(make_node, jobs)
     node.start()
     jobs({**ROLLUP, "repeats": True})
     node.signal(signal.SIGHUP)
-    node.await_log('job "rollup": key "repeats"')
+    node.await_log('job "rollup": unknown key "repeats"')
     assert list(node.client.status("jobs")) == ["expire"]
 
 

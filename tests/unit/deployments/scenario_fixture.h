@@ -58,8 +58,8 @@ class ScenarioTest : public ::testing::Test {
   // Long enough for a start, a stop, or any timeout of a handover.
   static void settle() { scheduler::sleep(6 * archive::Takeover::kSilentAfter); }
 
-  // Starts a container with an empty volume, and lets it serve for a while.
-  Container& deploy(Nanos writes_apart) {
+  // Starts a container with an empty volume, and lets it run for a while.
+  Container& launch(Nanos writes_apart) {
     const std::string storage_file = "{" + keys_ +
                                      R"("type": "s3", "interval": "1h", "continue_if_missing": true,
             "sub": {"region": "r", "bucket": "b", "path": "db.gz", "force_path_style": true,
@@ -69,6 +69,10 @@ class ScenarioTest : public ::testing::Test {
         bucket_, random_, volumes_.emplace_back(), storage_file, locks_.path(), writes_apart,
         [this](Container&, const std::string& row) { rows_.push_back(row); }, [](Container&) {}});
     settle();
+    return container;
+  }
+  Container& deploy(Nanos writes_apart) {
+    Container& container = launch(writes_apart);
     EXPECT_TRUE(container.takes_writes());
     return container;
   }

@@ -85,7 +85,7 @@ TEST_P(WithoutArchiveTest, ContainerThatStopsAfterItsSuccessorHasStoredABackupFa
     old.terminate();
     settle();
     EXPECT_EQ(old.exit_status(), 1);
-    EXPECT_FALSE(deploy(kNeverWrites).takes_writes());
+    EXPECT_EQ(launch(kNeverWrites).exit_status(), 1);
     EXPECT_THAT(log(), HasSubstr("two clusters have stored backups there"));
   });
 }

@@ -21,7 +21,7 @@ const std::string kEndlessConnect =
     kNumbers + "SELECT 'version' AS k, 4 AS v FROM n;";
 const std::string kEndlessContent =
     "CREATE VIEW v AS " + kNumbers +
-    "SELECT i AS id, i AS a FROM n WHERE i < 0;"
+    "SELECT -i AS id, i AS a FROM n;"
     "CREATE VIRTUAL TABLE f USING fts5(a, content=v, content_rowid=id);"
     "INSERT INTO f(rowid, a) VALUES(1, 'indexed')";
 constexpr Budget kBudget{.steps = 5'000'000, .disk_bytes = 8 << 20, .memory_bytes = 4 << 20};
