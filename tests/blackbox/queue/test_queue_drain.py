@@ -302,7 +302,7 @@ def accept(node, count):
                    node.client.queue_report()["depth"] == n + 1)
     report = node.client.queue_report()
     assert (report["in_flight"], report["depth"]) == (min(count, BATCHES), max(count - BATCHES, 0))
-    return list(range(report["accepted"] - count + 1, report["accepted"] + 1)), told
+    return [report["accepted"] - n * STEP for n in reversed(range(count))], told
 
 
 def check_told(node, numbers, told):

@@ -242,7 +242,7 @@ def test_queue_keeps_order_of_each_client(start_queue):
 
     run_threads(*(lambda writer=writer: write(writer) for writer in range(64)))
     node.client.queue("[]", "wait")
-    assert sorted(numbered) == list(range(min(numbered), min(numbered) + 64 * 40))
+    assert sorted(numbered) == list(range(min(numbered), min(numbered) + 64 * 40 * STEP, STEP))
     stored = lines(node.client)
     assert stored == [line for _, line in sorted(numbered.items())]
     for writer in range(64):

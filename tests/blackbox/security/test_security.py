@@ -300,6 +300,8 @@ def test_invalid_body_returns_client_error(open_node):
         for body in BODIES:
             if (route.path, body) == ("/db/history", b""):
                 continue  # a valid erasure
+            if route.path == "/db/watch" and ("/db/execute?queue", body) in SENSE:
+                continue  # its error is an event of a stream, which never ends
             reply = ask(open_node, route.method, route.path, {"Content-Type": "application/json"}, body)
             if route.path == "/boot" and len(body) < 32:
                 assert (reply.status, reply.text) == (503, "EOF\n")  # as clients know it
