@@ -157,7 +157,7 @@ def test_new_extension_gets_a_backup_and_is_needed_for_the_replay(start, backups
     assert "table t differs from the replay" in tool("verify", flags[1], "-inexact", status=1).stderr
 
 
-def test_node_without_history_refuses_or_alerts(make_node, backups, home):
+def test_archive_needs_history_which_an_old_cluster_keeps_too(make_node, backups, home):
     flags = backups.backup(directory(home / "b"), **ARCHIVED)
     code, log = make_node(*flags, "-history", "0").fail_to_start()
     assert code == 1 and "cannot be combined with -history 0" in log
@@ -165,14 +165,8 @@ def test_node_without_history_refuses_or_alerts(make_node, backups, home):
     with tarfile.open(ROOT / "tests/released/c5c3b8c/crashed.tar.xz") as released:
         released.extractall(node.data)
     node.start()
-    eventually(lambda: "WARNING: cannot archive writes" in node.log())
-    # The first attempt may come before the cluster has level 4.
-    eventually(lambda: "needs the flag -history" in node.client.status("auto_backups.history.error"))
-    wait_for(node, "num_uploads_ok")
-    node.client.must("CREATE TABLE unarchived(a)")
-    assert node.stop() == 1 and "the last writes are not archived" in node.log()
-    node.flags += ("-history", "1d")
-    node.start()
+    eventually(lambda: node.client.status("store.level") == node.client.status("store.level_max"))
+    node.client.must("CREATE TABLE archived(a)")
     wait_until_archived(node)
     tool("verify", flags[1])
 

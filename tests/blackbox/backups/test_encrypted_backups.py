@@ -156,7 +156,9 @@ def test_encryption_is_switched_on_and_off_for_an_idle_database(start, backups, 
     assert "rqlite_backup_failing 1\n" in node.client.send("GET", "/metrics").text
     assert stored.read_bytes().startswith(b"age-encryption.org/v1\n")
 
-    restart_with(node, *rarely, "-auto-backup-recipient", "none")
+    assert node.stop() == 1  # no backup has its last write
+    node.flags = (*rarely, "-auto-backup-recipient", "none")
+    node.start()
     wait_for(node, "num_uploads_ok")
     assert b"later" in gzip.decompress(stored.read_bytes())
 

@@ -69,6 +69,8 @@ def steps_of_guide():
                 yield db(*PROMPT.findall(block)), PROMPT.sub("", block)
             elif language == "sql":
                 yield db(*block.splitlines(), quiet=True), ""
+            elif "XDELETE" in block:
+                yield block.rstrip() + " | grep -c dead_letters\n", "1"
             else:
                 yield block, ""
         if heading in OUTCOMES:
