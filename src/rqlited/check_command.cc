@@ -19,6 +19,7 @@
 #include "services/backup/config.h"
 #include "services/cdc/config.h"
 #include "services/restore/automatic_backups.h"
+#include "storage/replica/store_options.h"
 
 namespace rqlite::rqlited {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "api/hrana/endpoint.h"
 #include "api/http/activity.h"
+#include "api/http/admin/member_commands.h"
 #include "api/http/checked_headers.h"
 #include "api/http/content_encoding.h"
 #include "api/http/libsql/libsql.h"

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/result.h"
 #include "common/base/worker.h"
 #include "storage/raft/core.h"
 #include "storage/raft/handover.h"
