@@ -171,8 +171,7 @@ describe('errors and transactions', () => {
       const results = await data.execute([insert(1), insert(1), insert(2)], { [option]: true })
       assert.ok(results.hasError())
       const stored = (await values(`SELECT COUNT(*) AS n FROM ${foo}`))[0].n
-      // `atomic` is a name that servers knew long ago; what is unknown is ignored.
-      assert.equal(stored, option === 'transaction' ? 0 : 2)
+      assert.equal(stored, 0)
     })
   }
 

@@ -9,7 +9,7 @@ import duckdb
 import duckdb_extension_sqlite_scanner
 import pytest
 
-from nodes import a_locked_follower, eventually
+from nodes import a_locked_follower
 from recipes import TELEGRAF, blocks, replaced
 
 TOKEN = "mary:secret2"
@@ -35,8 +35,7 @@ def store(node, name, readings):
     send(node, "/db/rows/metrics?wait", json.dumps([
         {"name": name, "timestamp": at * 10**9, "unit": "ns", "tags": {"host": host},
          "fields": {"used_percent": used}} for at, host, used in readings]))
-    count = "SELECT count(*) FROM metrics"
-    eventually(lambda: rows(node, count, level="none") == rows(node, count))
+    rows(node, "SELECT count(*) FROM metrics", level="linearizable")
 
 
 @pytest.fixture(scope="module")
