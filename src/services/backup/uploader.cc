@@ -321,10 +321,9 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) 
   }
   const std::optional<std::uint64_t> stored = sides_.stored_index(claim.cluster);
   if (stored && (*stored >= claim.changed || deps_.database.has_nothing_new())) return std::nullopt;
-  if (deps_.archive == nullptr) {
-    // Without a handover, a successor may be a copy that nobody wants.
-    return deps_.owner() == Owner::kAnother ? Side::kSuperseded : Side::kUndecided;
-  }
+  // Without a handover, a successor may be a copy that nobody wants.
+  const Side side = deps_.owner() == Owner::kAnother ? Side::kSuperseded : Side::kUndecided;
+  if (deps_.archive == nullptr) return side;
   // Restores have rules for the clusters that the archive connects.
   if (stored) return std::nullopt;
   Result<bool> is_related = deps_.archive->is_related(deps_.storage, last.cluster);
@@ -332,7 +331,7 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) 
     is_related =
         deps_.archive->may_fork(deps_.storage, claim.origin->last_backup.cluster, last.cluster);
   }
-  return is_related.ok() && !*is_related ? std::optional(Side::kUndecided) : std::nullopt;
+  return is_related.ok() && !*is_related ? std::optional(side) : std::nullopt;
 }
 
 Status Uploader::store_beside(const Status& refusal, const Version& last, const Claim& claim) {
