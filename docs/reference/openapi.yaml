@@ -78,7 +78,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/rows/{table}:
     post:
@@ -166,7 +166,7 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "408": {$ref: "#/components/responses/QueueTimeout"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /db/queue/failed:
     get:
@@ -311,7 +311,7 @@ paths:
         "410": {$ref: "#/components/responses/JobCancelled"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
@@ -355,7 +355,7 @@ paths:
         "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
@@ -445,7 +445,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/script:
     post:
@@ -487,7 +487,7 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/cancel:
@@ -563,7 +563,7 @@ paths:
         "411": {$ref: "#/components/responses/LengthRequired"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "500": {$ref: "#/components/responses/NotRepresentable"}
+        "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
         "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/sql:
@@ -2448,10 +2448,8 @@ components:
           schema: {$ref: "#/components/schemas/ClusterError"}
         text/plain:
           schema: {type: string}
-    NotRepresentable:
-      description: |
-        JSON cannot represent a result, such as an infinite number without `verbatim`. The statements
-        have run. Also, with `redirect`, there is no leader.
+    NoLeaderToRedirectTo:
+      description: With `redirect`, there is no leader.
       content:
         text/plain:
           schema: {type: string}

@@ -155,9 +155,10 @@ Status RequestMemory::admit_small_body(std::size_t bytes,
   return {};
 }
 
-std::optional<results::ResultsJson::Text> format_if_it_fits(
-    std::uint64_t bytes_max, results::ResultFormat format, const command::RequestResult& result,
-    const results::ResultsJson::Envelope& envelope, bool keeps_results) {
+std::optional<Bytes> format_if_it_fits(std::uint64_t bytes_max, results::ResultFormat format,
+                                       const command::RequestResult& result,
+                                       const results::ResultsJson::Envelope& envelope,
+                                       bool keeps_results) {
   // A text that grows has two buffers for a moment, the new one twice as large as the old.
   const std::size_t text_max = (bytes_max - std::min(bytes_max, bytes_of(result))) / 3;
   try {
@@ -167,12 +168,10 @@ std::optional<results::ResultsJson::Text> format_if_it_fits(
     if (keeps_results) json.keep_results();
     const auto add = [&](const command::StatementResult& each) { return json.add(each, text_max); };
     if (std::ranges::all_of(result.statements, add)) {
-      results::ResultsJson::Text text = std::move(json).finish(envelope);
+      Bytes text = std::move(json).finish(envelope);
       if (!format.pretty) return text;
-      const std::size_t left = text_max - std::min(text_max, text.json.size() / 3);
-      if (std::optional<Bytes> indented = indent_within(left, text.json)) {
-        return results::ResultsJson::Text{*std::move(indented), std::move(text.impossible)};
-      }
+      const std::size_t left = text_max - std::min(text_max, text.size() / 3);
+      return indent_within(left, text);
     }
   } catch (const std::bad_alloc&) {
     // Only this response fails: nothing else is half done.
@@ -181,9 +180,8 @@ std::optional<results::ResultsJson::Text> format_if_it_fits(
   return std::nullopt;
 }
 
-results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
-                                         const command::RequestResult& result,
-                                         results::ResultsJson::Envelope envelope) {
+Bytes format_within(std::uint64_t bytes_max, results::ResultFormat format,
+                    const command::RequestResult& result, results::ResultsJson::Envelope envelope) {
   if (auto text = format_if_it_fits(bytes_max, format, result, envelope)) return *std::move(text);
   envelope.error = why_no_results(result);
   return results::ResultsJson(format).finish(envelope);

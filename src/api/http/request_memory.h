@@ -55,15 +55,15 @@ class RequestMemory {
 
 // Formats results that are all in memory. Returns nullopt if they and their text would take more
 // than `bytes_max`. `keeps_results`: see ResultsJson::keep_results().
-std::optional<results::ResultsJson::Text> format_if_it_fits(
-    std::uint64_t bytes_max, results::ResultFormat format, const command::RequestResult& result,
-    const results::ResultsJson::Envelope& envelope, bool keeps_results = false);
+std::optional<Bytes> format_if_it_fits(std::uint64_t bytes_max, results::ResultFormat format,
+                                       const command::RequestResult& result,
+                                       const results::ResultsJson::Envelope& envelope,
+                                       bool keeps_results = false);
 // The error in place of such results, which says that the request has run.
 std::string why_no_results(const command::RequestResult& result);
 
 // Formats the results of a write, or that error.
-results::ResultsJson::Text format_within(std::uint64_t bytes_max, results::ResultFormat format,
-                                         const command::RequestResult& result,
-                                         results::ResultsJson::Envelope envelope);
+Bytes format_within(std::uint64_t bytes_max, results::ResultFormat format,
+                    const command::RequestResult& result, results::ResultsJson::Envelope envelope);
 
 }  // namespace rqlite::http

@@ -78,7 +78,7 @@ void note_key(net::Response& response, const command::RequestResult& result) {
 net::Response failed_request(const RequestOptions& options, const std::string& error) {
   results::ResultsJson::Envelope envelope = options.envelope();
   envelope.error = error;
-  return net::Response::json(results::ResultsJson(options.format).finish(envelope).json);
+  return net::Response::json(results::ResultsJson(options.format).finish(envelope));
 }
 
 net::Response as_retry_later(net::Response response) {
@@ -163,10 +163,8 @@ net::Response json_response(Bytes json, bool pretty) {
   return net::Response::json(pretty ? indent_json(json) : std::move(json));
 }
 
-net::Response results_response(results::ResultsJson::Text text, const std::string& served_by) {
-  net::Response response = text.impossible.empty()
-                               ? net::Response::json(std::move(text.json))
-                               : net::Response::text(500, std::move(text.impossible));
+net::Response results_response(Bytes json, const std::string& served_by) {
+  net::Response response = net::Response::json(std::move(json));
   response.headers.emplace_back("X-Rqlite-Served-By", served_by);
   return response;
 }

@@ -115,7 +115,7 @@ void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
 net::Response json_response(Bytes json, bool pretty);
 
 // The response with the results, or the reason why there are none.
-net::Response results_response(results::ResultsJson::Text text, const std::string& served_by);
+net::Response results_response(Bytes json, const std::string& served_by);
 
 // Whether this node takes no writes any more. If so, it has answered.
 bool refuses_write(const LocalNode& node, net::Reply& reply);

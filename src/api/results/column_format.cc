@@ -29,10 +29,14 @@ void append_verbatim_real(Bytes& to, double value) {
   if (to.find_first_of(".e", begin) == Bytes::npos) to += ".0";
 }
 
-Status append_date(Bytes& to, const Result<std::string>& date) {
-  if (!date.ok()) return date.error();
-  append_json_string(to, *date);
-  return {};
+void append_blob(Bytes& to, BytesView bytes, bool as_array) {
+  if (as_array) {
+    return append_json_list(to, bytes,
+                            [&to](unsigned char each) { append_json_integer(to, each); });
+  }
+  to += '"';
+  append_base64(to, bytes);
+  to += '"';
 }
 
 }  // namespace
@@ -60,51 +64,36 @@ char* ColumnFormat::write_plain(char* to, const sqlite::ValueView& value) const 
   return nullptr;
 }
 
-Status ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob_array) const {
+void ColumnFormat::append(Bytes& to, const sqlite::ValueView& value, bool blob_array) const {
   switch (value.type) {
     case sqlite::ValueType::kNull:
       to += "null";
-      return {};
+      return;
     case sqlite::ValueType::kInteger:
-      if (is_date_) return append_date(to, json::date_of_integer(value.integer));
-      if (is_boolean_) {
-        to += value.integer > 0 ? "true" : "false";
-      } else {
-        append_json_integer(to, value.integer);
+      if (is_date_) {
+        if (const auto date = json::date_of_integer(value.integer))
+          return append_json_string(to, *date);
       }
-      return {};
+      if (is_boolean_ && (value.integer == 0 || value.integer == 1)) {
+        to += value.integer == 1 ? "true" : "false";
+        return;
+      }
+      return append_json_integer(to, value.integer);
     case sqlite::ValueType::kReal:
-      if (is_verbatim_) {
-        append_verbatim_real(to, value.real);
-        return {};
-      }
-      if (std::isinf(value.real)) {
-        return {Code::kUnavailable,
-                std::string("json: error calling MarshalJSON for type *http.DBResults: json: "
-                            "unsupported value: ") +
-                    (value.real > 0 ? "+Inf" : "-Inf")};
-      }
-      append_json_real(to, value.real);
-      return {};
+      if (is_verbatim_) return append_verbatim_real(to, value.real);
+      if (!std::isinf(value.real)) return append_json_real(to, value.real);
+      return append_json_string(to, value.real > 0 ? "Infinity" : "-Infinity");
     case sqlite::ValueType::kText:
-      if (is_date_) return append_date(to, json::date_of_text(value.bytes));
-      append_json_string(to, value.bytes);
-      return {};
-    case sqlite::ValueType::kBlob:
-      if (shows_blobs_as_text_ &&
-          (!is_verbatim_ || (!blob_array && check_utf8(value.bytes).ok()))) {
-        append_json_string(to, value.bytes);
-      } else if (blob_array) {
-        append_json_list(to, value.bytes,
-                         [&to](unsigned char each) { append_json_integer(to, each); });
-      } else {
-        to += '"';
-        append_base64(to, value.bytes);
-        to += '"';
+      if (is_date_) {
+        if (const auto date = json::date_of_text(value.bytes)) return append_json_string(to, *date);
       }
-      return {};
+      return append_json_string(to, value.bytes);
+    case sqlite::ValueType::kBlob:
+      if (shows_blobs_as_text_ && !(is_verbatim_ && blob_array) && check_utf8(value.bytes).ok()) {
+        return append_json_string(to, value.bytes);
+      }
+      return append_blob(to, value.bytes, blob_array);
   }
-  return {};
 }
 
 }  // namespace rqlite::results

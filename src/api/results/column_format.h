@@ -6,7 +6,6 @@
 
 #include "common/base/bytes.h"
 #include "common/base/json_text.h"
-#include "common/base/status.h"
 #include "storage/sqlite/statement.h"
 
 namespace rqlite::results {
@@ -18,9 +17,8 @@ class ColumnFormat {
   // converted, and a real number has a point or an exponent, also if it is infinite.
   explicit ColumnFormat(std::string_view type, bool verbatim = false);
 
-  // Appends `value` as JSON. Failure: kInvalid fails the statement, with that text; kUnavailable,
-  // for an infinite number, fails the whole response.
-  Status append(Bytes& to, const sqlite::ValueView& value, bool blob_array) const;
+  // Appends `value` as JSON. The type converts only what is certainly a time, a boolean or a text.
+  void append(Bytes& to, const sqlite::ValueView& value, bool blob_array) const;
 
   // The same for most values, faster: writes to `to`, which has room_for_plain(value), and returns
   // the end. Null if the value must be appended.

@@ -47,8 +47,6 @@ void ResultsJson::begin_result() {
   start_ = json_.size();
   start_taken_ = false;
   rows_ = 0;
-  row_error_.clear();
-  row_impossible_.clear();
 }
 
 void ResultsJson::append_error(const std::string& stored_error, sqlite::ErrorCodes codes) {
@@ -171,18 +169,12 @@ void ResultsJson::plan_objects() {
 }
 
 void ResultsJson::add_row(std::span<const sqlite::ValueView> values) {
-  if (!row_error_.empty()) return;
-  const std::size_t before = json_.size();
   if (format_.associative) {
     add_object_row(values);
   } else {
     add_array_row(values);
   }
-  if (row_error_.empty()) {
-    rows_++;
-  } else {
-    json_.resize(before);
-  }
+  rows_++;
 }
 
 bool ResultsJson::add_plain_row(std::span<const sqlite::ValueView> values) {
@@ -209,7 +201,7 @@ void ResultsJson::add_array_row(std::span<const sqlite::ValueView> values) {
   json_ += rows_ == 0 ? "[" : ",[";
   for (std::size_t i = 0; i < values.size(); i++) {
     if (i > 0) json_ += ',';
-    append_value(i, values[i]);
+    columns_[i].append(json_, values[i], format_.blob_array);
   }
   json_ += ']';
 }
@@ -221,29 +213,16 @@ void ResultsJson::add_object_row(std::span<const sqlite::ValueView> values) {
     if (!std::exchange(first, false)) json_ += ',';
     append_json_string(json_, names_[i]);
     json_ += ':';
-    append_value(i, values[i]);
+    columns_[i].append(json_, values[i], format_.blob_array);
   }
   json_ += '}';
 }
 
-void ResultsJson::append_value(std::size_t column, const sqlite::ValueView& value) {
-  const Status status = columns_[column].append(json_, value, format_.blob_array);
-  if (status.ok()) return;
-  json_ += "null";
-  if (status.code() == Code::kInvalid || keeps_results_) {
-    row_error_ = status.text();
-  } else if (row_impossible_.empty()) {
-    row_impossible_ = status.text();
-  }
-}
-
 void ResultsJson::end_rows(double seconds) {
-  if (!row_error_.empty()) return fail_rows(std::exchange(row_error_, {}));
   if (format_.associative || rows_ > 0) json_ += ']';
   append_time(seconds);
   json_ += '}';
   open_ = false;
-  if (impossible_.empty()) impossible_ = std::move(row_impossible_);
 }
 
 void ResultsJson::fail_rows(const std::string& error, sqlite::ErrorCodes codes) {
@@ -269,9 +248,7 @@ Bytes ResultsJson::shaped(Bytes compact) {
   return text;
 }
 
-ResultsJson::Text ResultsJson::take() {
-  Text text;
-  text.impossible = impossible_.empty() && open_ ? row_impossible_ : impossible_;
+Bytes ResultsJson::take() {
   keeps_results_ = true;
   start_taken_ = true;
   // Keep the last byte: the next append depends on it.
@@ -280,16 +257,12 @@ ResultsJson::Text ResultsJson::take() {
   Bytes next;
   next.reserve(json_.size() + json_.size() / 8);  // the next piece is usually as large
   next += last;
-  text.json = shaped(std::exchange(json_, std::move(next)));
-  return text;
+  return shaped(std::exchange(json_, std::move(next)));
 }
 
-ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
-  Text text;
+Bytes ResultsJson::finish(const Envelope& envelope) && {
   if (!envelope.error.empty() && !keeps_results_ && !envelope.is_undone) {
     json_ = "{\"results\":[";
-  } else {
-    text.impossible = std::move(impossible_);
   }
   json_ += ']';
   if (!envelope.error.empty()) {
@@ -318,8 +291,7 @@ ResultsJson::Text ResultsJson::finish(const Envelope& envelope) && {
     json_ += std::to_string(envelope.raft_index);
   }
   json_ += '}';
-  text.json = shaped(std::move(json_));
-  return text;
+  return shaped(std::move(json_));
 }
 
 }  // namespace rqlite::results

@@ -8,7 +8,6 @@
 
 #include "api/results/column_format.h"
 #include "common/base/bytes.h"
-#include "common/base/status.h"
 #include "storage/command/result.h"
 #include "storage/sqlite/changes/change_counts.h"
 #include "storage/sqlite/error.h"
@@ -35,8 +34,7 @@ class ResultsJson {
  public:
   explicit ResultsJson(ResultFormat format) : format_(format) {}
 
-  // Call it first. Errors then follow the results instead of replacing them, and a value that
-  // cannot be written fails only its statement.
+  // Call it first. Errors then follow the results instead of replacing them.
   void keep_results() { keeps_results_ = true; }
 
   // Adds a whole result.
@@ -64,19 +62,14 @@ class ResultsJson {
     bool schema_changed = false;
     std::vector<std::string> warnings = {};
   };
-  // The text, or the reason why a value cannot be written as JSON.
-  struct Text {
-    Bytes json;
-    std::string impossible;
-  };
 
   // The bytes that wait for take() or finish().
   [[nodiscard]] std::size_t size() const { return json_.size(); }
   // Takes the text so far, to send it while the rest is read; not inside add(). From then on,
   // it is as after keep_results().
-  Text take();
+  Bytes take();
   // The rest of the text, or all of it without take().
-  Text finish(const Envelope& envelope) &&;
+  Bytes finish(const Envelope& envelope) &&;
 
  private:
   [[nodiscard]] Bytes shaped(Bytes compact);
@@ -87,7 +80,6 @@ class ResultsJson {
   // takes longer than writing the values. Returns false, and does nothing, if the row is not plain.
   bool add_plain_row(std::span<const sqlite::ValueView> values);
   void add_object_row(std::span<const sqlite::ValueView> values);
-  void append_value(std::size_t column, const sqlite::ValueView& value);
   void append_error(const std::string& stored_error, sqlite::ErrorCodes codes);
   void append_time(double seconds);
   void plan_objects();
@@ -96,7 +88,6 @@ class ResultsJson {
   Bytes json_ = "{\"results\":[";
   bool any_ = false;
   bool keeps_results_ = false;
-  std::string impossible_;
   JsonIndenter indenter_;
 
   // The current result.
@@ -108,8 +99,6 @@ class ResultsJson {
   std::vector<ColumnFormat> columns_;
   std::vector<std::size_t> order_;  // columns of an object: by name, the last of equal ones
   std::uint64_t rows_ = 0;
-  std::string row_error_;       // of a value that fails the statement
-  std::string row_impossible_;  // of a value that fails the response, unless the rows are dropped
 };
 
 }  // namespace rqlite::results

@@ -10,8 +10,6 @@
 namespace rqlite::json {
 namespace {
 
-constexpr std::string_view kUnreadable = "0001-01-01T00:00:00Z";
-
 struct Moment {
   std::int64_t year = 0;
   unsigned month = 1;
@@ -103,7 +101,7 @@ bool take_offset(std::string_view& text, Moment& moment) {
   if (!negative && text.front() != '+') return false;
   text.remove_prefix(1);
   const auto hours = take_number(text, 2);
-  if (!hours || *hours > 24 || !take(text, ':')) return false;
+  if (!hours || *hours > 23 || !take(text, ':')) return false;
   const auto minutes = take_number(text, 2);
   if (!minutes || *minutes > 59) return false;
   const int total = static_cast<int>(*hours * 60 + *minutes);
@@ -128,15 +126,28 @@ std::optional<Moment> parse(std::string_view text) {
   return moment;
 }
 
+// Whether its digits are those of a year, a month and a day.
+bool spells_date(std::int64_t value) {
+  if (value < 1000'01'01 || value > 2999'12'31) return false;
+  const auto digits = static_cast<unsigned>(value);
+  return std::chrono::year_month_day(std::chrono::year(static_cast<int>(digits / 10000)),
+                                     std::chrono::month(digits / 100 % 100),
+                                     std::chrono::day(digits % 100))
+      .ok();
+}
+
 }  // namespace
 
-Result<std::string> date_of_integer(std::int64_t value) {
+std::optional<std::string> date_of_integer(std::int64_t value) {
   constexpr std::int64_t kLargestSeconds = 1'000'000'000'000;
+  constexpr std::int64_t kLargestMilliseconds = INT64_MAX / 1'000'000;
+  if (value > kLargestMilliseconds || value < -kLargestMilliseconds || spells_date(value)) {
+    return std::nullopt;
+  }
   std::int64_t seconds = value;
   std::int64_t nanoseconds = 0;
   if (value > kLargestSeconds || value < -kLargestSeconds) {
-    // Nanoseconds beyond 64 bits wrap around, as clients have always seen.
-    const auto total = static_cast<std::int64_t>(static_cast<std::uint64_t>(value) * 1'000'000ull);
+    const std::int64_t total = value * 1'000'000;
     seconds = total / 1'000'000'000;
     nanoseconds = total % 1'000'000'000;
     if (nanoseconds < 0) {
@@ -153,9 +164,7 @@ Result<std::string> date_of_integer(std::int64_t value) {
   // The days of the years 0 to 9999, which the calendar below can handle.
   constexpr std::int64_t kFirstDay = -719528;
   constexpr std::int64_t kLastDay = 2932896;
-  if (days < kFirstDay || days > kLastDay) {
-    return Status(Code::kInvalid, "Time.MarshalText: year outside of range [0,9999]");
-  }
+  if (days < kFirstDay || days > kLastDay) return std::nullopt;
   const std::chrono::year_month_day date{
       std::chrono::sys_days(std::chrono::days(static_cast<int>(days)))};
   Moment moment;
@@ -169,13 +178,8 @@ Result<std::string> date_of_integer(std::int64_t value) {
   return to_text(moment);
 }
 
-Result<std::string> date_of_text(std::string_view text) {
-  const std::optional<Moment> moment = parse(text);
-  if (!moment) return std::string(kUnreadable);
-  if (moment->offset_minutes >= 24 * 60 || moment->offset_minutes <= -24 * 60) {
-    return Status(Code::kInvalid, "Time.MarshalText: timezone hour outside of range [0,23]");
-  }
-  return to_text(*moment);
+std::optional<std::string> date_of_text(std::string_view text) {
+  return parse(text).transform(to_text);
 }
 
 std::string date_of_time(WallTime time) {

@@ -409,14 +409,6 @@ def test_idempotency_key_executes_request_once(client):
     assert other.status == 422
 
 
-def test_infinite_number_fails_whole_response(client):
-    client.must(BAYS)
-    reply = client.request([INSERT, "SELECT 9e999"])
-    assert (reply.status, reply.text) == (
-        500, "json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: "
-             "+Inf\n")
-
-
 def test_vacuum_into_invalid_path_fails_its_statement(start_node, home):
     node = start_node("-vacuum-into-dir", home)
     (home / "folder").mkdir()

@@ -146,33 +146,6 @@ def test_error_during_stream_follows_its_rows(node):
         assert "time" not in first and len(second[key]) == 1
 
 
-def test_infinite_number_during_stream_fails_its_statement(client):
-    sql = numbers(200_000, "CASE i WHEN 100000 THEN 9e999 ELSE i END AS v")
-    reply = client.query([sql, "SELECT 7 AS seven"])
-    assert reply.status == 200
-    first, second = reply.results
-    assert len(first["values"]) == 99_999
-    assert first["error"] == ("json: error calling MarshalJSON for type *http.DBResults: json: "
-                              "unsupported value: +Inf")
-    assert second["values"] == [[7]]
-
-
-def test_infinite_number_at_beginning_fails_response(client):
-    sql = numbers(200_000, "CASE i WHEN 10 THEN -9e999 ELSE i END AS v")
-    reply = client.query([sql])
-    assert (reply.status, reply.text) == (
-        500, "json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: "
-             "-Inf\n")
-
-
-def test_invalid_date_during_stream_fails_its_statement(client):
-    client.must("CREATE TABLE ev(d DATE)", f"INSERT INTO ev {numbers(50_000)}",
-                "INSERT INTO ev VALUES(253402300800)", "INSERT INTO ev VALUES(1)")
-    first = client.query(["SELECT d FROM ev"]).results[0]
-    assert len(first["values"]) == 50_000
-    assert first["error"] == "Time.MarshalText: year outside of range [0,9999]"
-
-
 @pytest.mark.slow
 def test_timeout_during_stream_follows_its_rows(client):
     for flags in ((), ("transaction",)):

@@ -107,7 +107,7 @@ def test_qualify_columns_adds_table_names(client, sql, columns):
     ("'a\"\\/'", '"a\\"\\\\/"'),
     ("char(8, 12, 10, 13, 9, 1, 31, 127)", '"\\b\\f\\n\\r\\t\\u0001\\u001f\x7f"'),
     ("char(8232, 8233, 233, 128512)", '"\\u2028\\u2029é😀"'),
-    ("x'61ff62'", '"a\\ufffdb"'),
+    ("x'61ff62'", '"Yf9i"'),
     ("''", '""'),
     ("x''", '""'),
     ("-0.0", "-0"),
@@ -117,39 +117,25 @@ def test_qualify_columns_adds_table_names(client, sql, columns):
     ("2.2250738585072014e-308", "2.2250738585072014e-308"),
     ("9007199254740993", "9007199254740993"),
     ("'<a href=\"x\">&</a>'", '"\\u003ca href=\\"x\\"\\u003e\\u0026\\u003c/a\\u003e"'),
-    ("x'e282'", '"\\ufffd\\ufffd"'),
+    ("CAST(x'e282' AS TEXT)", '"\\ufffd\\ufffd"'),
+    ("9e999", '"Infinity"'),
+    ("-9e999", '"-Infinity"'),
 ])
 def test_sql_value_is_encoded_as_json(client, sql, json):
     assert shown(client.query([f"SELECT {sql} AS v"])) == json
 
 
-@pytest.mark.parametrize("sql, what", [("SELECT 9e999", "+Inf"), ("SELECT -9e999", "-Inf")])
-def test_infinite_number_fails_response(client, sql, what):
-    reply = client.query([sql])
-    assert (reply.status, reply.text) == (
-        500, "json: error calling MarshalJSON for type *http.DBResults: "
-             f"json: unsupported value: {what}\n")
-    assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
-    assert reply.headers["X-Content-Type-Options"] == "nosniff"
-    reply = client.query(["SELECT 1", "SELECT -9e999", "SELECT 9e999"])
-    assert (reply.status, reply.text.split()[-1]) == (500, "-Inf")
-    assert client.query(["SELECT 1"]).status == 200
-
-
-NEVER = '"0001-01-01T00:00:00Z"'
-
-
 @pytest.mark.parametrize("declared, value, json", [
-    ("BOOLEAN", "2", "true"),
+    ("BOOLEAN", "2", "2"),
     ("BOOLEAN", "0", "false"),
-    ("BOOLEAN", "-1", "false"),
+    ("BOOLEAN", "-1", "-1"),
     ("BOOLEAN", "1.5", "1.5"),
     ("Boolean", "'text'", '"text"'),
     ("BOOL", "1", "1"),
     ("BOOLEAN NOT NULL", "1", "true"),
     ("DATETIME", "1563653860", '"2019-07-20T20:17:40Z"'),
     ("TIMESTAMP", "1563653860123", '"2019-07-20T20:17:40.123Z"'),
-    ("TIMESTAMP", "1000000000000", None),
+    ("TIMESTAMP", "1000000000000", "1000000000000"),
     ("TIMESTAMP", "1000000000001", '"2001-09-09T01:46:40.001Z"'),
     ("DATE", "0", '"1970-01-01T00:00:00Z"'),
     ("DATE", "-1", '"1969-12-31T23:59:59Z"'),
@@ -158,7 +144,7 @@ NEVER = '"0001-01-01T00:00:00Z"'
     ("DATE", "1.5", "1.5"),
     ("DATETIME", "NULL", "null"),
     ("DATETIME", "x'0102ff'", '"AQL/"'),
-    ("DATE", "'20211022'", '"1970-08-22T22:10:22Z"'),
+    ("DATE", "'20211022'", "20211022"),
     ("DATETIME(6)", "'2021-10-22'", '"2021-10-22"'),
     ("TIMESTAMP WITH TIME ZONE", "'2021-10-22'", '"2021-10-22"'),
     ("INTEGER", "9223372036854775807", "9223372036854775807"),
@@ -178,18 +164,14 @@ NEVER = '"0001-01-01T00:00:00Z"'
     ("NATIVE CHARACTER(9)", "x'6f6b'", '"ok"'),
     ("NVARCHAR(9)", "x'6f6b'", '"ok"'),
     ("CLOB", "x'6f6b'", '"ok"'),
-    ("Text", "x'ff6b'", '"\\ufffdk"'),
+    ("Text", "x'ff6b'", '"/2s="'),
 ])
 def test_a_declared_type_decides_how_a_value_is_sent(shared, declared, value, json):
     client = shared.client
     client.must("DROP TABLE IF EXISTS t", f"CREATE TABLE t(v {declared})",
                 f"INSERT INTO t VALUES({value})")
-    if json is None:  # a thousand thousand million is the last one that counts in seconds
-        assert client.query(["SELECT v FROM t"]).results == [
-            {"error": "Time.MarshalText: year outside of range [0,9999]"}]
-    else:
-        assert shown(client.query(["SELECT v FROM t"])) == json
-        assert shown(client.execute(["UPDATE t SET v = v RETURNING v"])) == json
+    assert shown(client.query(["SELECT v FROM t"])) == json
+    assert shown(client.execute(["UPDATE t SET v = v RETURNING v"])) == json
 
 
 @pytest.mark.parametrize("text, json", [
@@ -213,12 +195,12 @@ def test_a_declared_type_decides_how_a_value_is_sent(shared, declared, value, js
     ("2020-02-29", '"2020-02-29T00:00:00Z"'),
     ("0000-01-01", '"0000-01-01T00:00:00Z"'),
     ("9999-12-31 23:59:59", '"9999-12-31T23:59:59Z"'),
-    *((text, NEVER) for text in (
+    *((text, f'"{text}"') for text in (
         "nonsense", "", "19:39:32", "2021-02-30", "2021-13-01", "2021-10-00", "2021-02-29",
         "2021-10-22 24:00:00", "2021-10-22 19:60", "2021-10-22 19:39:60", "2021-10-22T19:39+01:00",
         "2021-10-22T19:39:32+0000", "2021-10-22T19:39:32ZZ", "2021-10-22t19:39:32",
         "2021-10-22T19:39:32z", " 2021-10-22", "2021-10-22 ", "10000-01-01", "2021-1-02",
-        "2021-10-22T19:39:32.", "2021-10-22 19", "2021-10-22x")),
+        "2021-10-22T19:39:32.", "2021-10-22 19", "2021-10-22x", "2021-10-22T19:39:32+24:00")),
 ])
 def test_text_in_date_column_is_converted_unless_in_expression(shared, text, json):
     client = shared.client
@@ -228,12 +210,6 @@ def test_text_in_date_column_is_converted_unless_in_expression(shared, text, jso
         assert shown(client.query(["SELECT v FROM t"])) == json
         # An expression has no declared type.
         assert client.rows("SELECT max(v) FROM t") == [[text]]
-
-
-def test_date_with_24_hour_offset_fails_its_statement(client):
-    client.must("CREATE TABLE t(d DATE)", "INSERT INTO t VALUES('2021-10-22T19:39:32+24:00')")
-    assert client.query(["SELECT d FROM t"], "associative").results == [
-        {"rows": [], "error": "Time.MarshalText: timezone hour outside of range [0,23]"}]
 
 
 def test_blob_array_applies_only_to_blobs(client):
@@ -252,10 +228,3 @@ def test_blob_after_first_row_of_other_type_is_encoded_as_blob(client):
         [1], [[111, 107]], ["text"]]
     assert client.query(["SELECT NULL AS n UNION ALL SELECT x'6f6b'"]).results[0] == {
         "columns": ["n"], "types": ["text"], "values": [[None], ["ok"]]}
-
-
-def test_date_with_unprintable_year_fails_its_statement(client):
-    client.must("CREATE TABLE t(d DATETIME)", "INSERT INTO t VALUES(999999999999)")
-    assert client.query(["SELECT d FROM t", "SELECT 1 AS one"]).results == [
-        {"error": "Time.MarshalText: year outside of range [0,9999]"},
-        {"columns": ["one"], "types": ["integer"], "values": [[1]]}]

@@ -2,13 +2,11 @@
 
 import re
 
-from results_model import Infinite, Rows, string
+from results_model import Rows, string
 from sqlite_library import Database, Error, Statement
 
 READ_ONLY = "attempt to write a readonly database"
 WOULD_WRITE = "attempt to change database via query operation"
-INFINITE = ("json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: "
-            "{}Inf\n")
 LEFT_OPEN = ("the request left a transaction open, which was rolled back: a transaction ends with "
              "its request")
 BLANKS = " \t\r\n\f"
@@ -52,14 +50,11 @@ class Model:
         transaction = "transaction" in flags
         if self.unified and all(self._reads(sql) for sql, _ in statements):
             endpoint = "query"
-        self.infinite = None
         try:
             results = (self._queries(statements, transaction) if endpoint == "query"
                        else self._writes(statements, transaction))
         except RequestError as error:
             return 200, f'{{"results":[],"error":{string(str(error))}}}'
-        if self.infinite:
-            return 500, INFINITE.format(self.infinite)
         return 200, '{"results":[' + ",".join(results) + "]}"
 
     # What reads.
@@ -226,13 +221,7 @@ class Model:
     def _shown(self, rows):
         if rows is None:
             return '{"rows":[]}' if self.associative else "{}"
-        try:
-            return rows.json(self.associative, self.blob_array)
-        except Infinite as infinite:
-            self.infinite = self.infinite or infinite
-            return ""
-        except Error as error:
-            return self._error(error, True)
+        return rows.json(self.associative, self.blob_array)
 
     def _written(self, rowid, changes):
         members = [f'"{name}":{value}' for name, value in (

@@ -3,17 +3,12 @@
 import base64
 import re
 
-from sqlite_library import Error, Text
+from sqlite_library import Text
 
 DATES = ("date", "datetime", "timestamp")
 TEXT_LIKE = ("varchar", "varying character", "nchar", "native character", "nvarchar", "clob")
-UNREADABLE = "0001-01-01T00:00:00Z"
 DATE = re.compile(rb"(\d{4})-(\d\d)-(\d\d)")
 TIME = re.compile(rb"(?:T| +)(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d+))?(?:([+-])(\d\d):(\d\d))?)?")
-
-
-class Infinite(Exception):
-    """A number that JSON does not have: the whole answer is an error."""
 
 
 # Numbers and strings.
@@ -90,26 +85,24 @@ def date_of_text(text):
     text = text[:-1] if text.endswith(b"Z") else text
     date = DATE.match(text)
     if not date:
-        return UNREADABLE
+        return None
     year, month, day = map(int, date.groups())
     if not 1 <= month <= 12 or not 1 <= day <= days_in(year, month):
-        return UNREADABLE
+        return None
     rest = text[date.end():]
     if not rest:
         return moment(year, month, day, 0, 0)
     time = TIME.fullmatch(rest)
     if not time:
-        return UNREADABLE
+        return None
     hour, minute, second, fraction, sign, off_hour, off_minute = time.groups()
     if int(hour) > 23 or int(minute) > 59 or int(second or 0) > 59:
-        return UNREADABLE
+        return None
     zone = "Z"
     if sign:
-        if int(off_hour) > 24 or int(off_minute) > 60:
-            return UNREADABLE
+        if int(off_hour) > 23 or int(off_minute) > 59:
+            return None
         offset = int(off_hour) * 60 + int(off_minute)
-        if offset >= 24 * 60:
-            raise Error("Time.MarshalText: timezone hour outside of range [0,23]")
         if offset:
             zone = f"{sign.decode()}{offset // 60:02}:{offset % 60:02}"
     nanoseconds = int((fraction or b"").ljust(9, b"0")[:9])
@@ -118,9 +111,11 @@ def date_of_text(text):
 
 
 def date_of_integer(value):
-    nanoseconds = value * 10 ** 9
-    if abs(value) > 10 ** 12:
-        nanoseconds = (value * 10 ** 6 + 2 ** 63) % 2 ** 64 - 2 ** 63  # as 64 bits have it
+    year, month, day = value // 10000, value // 100 % 100, value % 100
+    spells_date = 1000 <= year <= 2999 and 1 <= month <= 12 and 1 <= day <= days_in(year, month)
+    if spells_date or abs(value) * 10 ** 6 >= 2 ** 63:
+        return None
+    nanoseconds = value * 10 ** (6 if abs(value) > 10 ** 12 else 9)
     seconds, nanoseconds = divmod(nanoseconds, 10 ** 9)
     days, seconds = divmod(seconds, 86400)
     # Days since 0000-03-01, in cycles of 400 years.
@@ -132,7 +127,7 @@ def date_of_integer(value):
     month += 3 if month < 10 else -9
     year += 400 * cycle + (month <= 2)
     if not 0 <= year <= 9999:
-        raise Error("Time.MarshalText: year outside of range [0,9999]")
+        return None
     return moment(year, month, day, seconds, nanoseconds)
 
 
@@ -142,18 +137,19 @@ def value_json(value, kind, blob_array):
     if value is None:
         return "null"
     if isinstance(value, int):
-        if kind in DATES:
-            return f'"{date_of_integer(value)}"'
-        if kind == "boolean":
-            return "true" if value > 0 else "false"
+        if kind in DATES and date_of_integer(value):
+            return string(date_of_integer(value))
+        if kind == "boolean" and value in (0, 1):
+            return "true" if value else "false"
         return str(value)
     if isinstance(value, float):
         if value in (float("inf"), float("-inf")):
-            raise Infinite("+" if value > 0 else "-")
+            return string("Infinity" if value > 0 else "-Infinity")
         return real(value)
     if isinstance(value, Text):
-        return f'"{date_of_text(value)}"' if kind in DATES else string(value)
-    if kind in ("", "text", "json") or kind.startswith(TEXT_LIKE):
+        return string(kind in DATES and date_of_text(value) or value)
+    is_utf8 = value.decode(errors="replace").encode() == value
+    if is_utf8 and (kind in ("", "text", "json") or kind.startswith(TEXT_LIKE)):
         return string(value)
     if blob_array:
         return "[" + ",".join(map(str, value)) + "]"
@@ -193,21 +189,8 @@ class Rows:
                           for kind, values in zip(self.types, zip(*self.rows))]
 
     def json(self, associative, blob_array):
-        infinite = None
-        shown = []
-        last = dict(zip(self.names, range(len(self.names))))
-        order = (sorted(last.values(), key=lambda i: self.names[i].encode()) if associative
-                 else range(len(self.names)))
-        for row in self.rows:
-            shown.append([None] * len(row))
-            # As they are written: the first number that JSON does not have is the one that is named.
-            for i in order:
-                try:
-                    shown[-1][i] = value_json(row[i], self.types[i], blob_array)
-                except Infinite as each:
-                    infinite = infinite or each
-        if infinite:
-            raise infinite
+        shown = [[value_json(value, kind, blob_array) for value, kind in zip(row, self.types)]
+                 for row in self.rows]
         if associative:
             return self._objects(shown)
         if not self.names:

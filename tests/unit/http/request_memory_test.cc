@@ -80,19 +80,19 @@ TEST(FormatWithinTest, TextThatFitsIsUnchanged) {
   for (const bool pretty : {false, true}) {
     results::ResultsJson json({.pretty = pretty});
     json.add(result.statements.front());
-    EXPECT_TRUE(format_within(UINT64_MAX, {.pretty = pretty}, result, {}).json ==
-                std::move(json).finish({}).json);
+    EXPECT_TRUE(format_within(UINT64_MAX, {.pretty = pretty}, result, {}) ==
+                std::move(json).finish({}));
   }
 }
 
 TEST(FormatWithinTest, TextThatIsTooLargeBecomesAnErrorThatTellsTheOutcome) {
   command::RequestResult result = result_with_nulls(std::string(100, 'a'), 1000);
-  EXPECT_THAT(format_within(50'000, {}, result, {}).json, HasSubstr("[null]"));
-  EXPECT_THAT(format_within(50'000, {.pretty = true}, result, {}).json, HasSubstr("was executed"));
-  EXPECT_THAT(format_within(50'000, {.associative = true}, result, {}).json,
+  EXPECT_THAT(format_within(50'000, {}, result, {}), HasSubstr("[null]"));
+  EXPECT_THAT(format_within(50'000, {.pretty = true}, result, {}), HasSubstr("was executed"));
+  EXPECT_THAT(format_within(50'000, {.associative = true}, result, {}),
               HasSubstr("No statement has failed"));
   result.statements.emplace_back().error = "no such table";
-  EXPECT_THAT(format_within(50'000, {.associative = true}, result, {}).json,
+  EXPECT_THAT(format_within(50'000, {.associative = true}, result, {}),
               HasSubstr("Statement 2 was the first to fail: no such table"));
 }
 

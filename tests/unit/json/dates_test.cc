@@ -7,14 +7,10 @@
 namespace rqlite::json {
 namespace {
 
-constexpr const char* kUnreadable = "0001-01-01T00:00:00Z";
+constexpr const char* kUnreadable = "no date";
 
-// The date, or "error: " and the text.
-std::string shown_date(const Result<std::string>& date) {
-  return date.ok() ? *date : "error: " + date.error().text();
-}
-std::string date_of(std::string_view text) { return shown_date(date_of_text(text)); }
-std::string of_integer(std::int64_t value) { return shown_date(date_of_integer(value)); }
+std::string date_of(std::string_view text) { return date_of_text(text).value_or(kUnreadable); }
+std::string of_integer(std::int64_t value) { return date_of_integer(value).value_or(kUnreadable); }
 
 TEST(DateOfTextTest, ReadsTheLayoutsThatClientsWrite) {
   EXPECT_EQ(date_of("2004-02-14"), "2004-02-14T00:00:00Z");
@@ -53,7 +49,7 @@ TEST(DateOfTextTest, ZeroOffsetIsZ) {
   EXPECT_EQ(date_of("2021-10-22 19:39:32-00:00"), "2021-10-22T19:39:32Z");
 }
 
-TEST(DateOfTextTest, AnythingElseIsTheYearOne) {
+TEST(DateOfTextTest, AnythingElseIsNoDate) {
   for (const char* text : {"",
                            "19:39",
                            "2021-02-30",
@@ -87,17 +83,17 @@ TEST(DateOfTextTest, AnythingElseIsTheYearOne) {
   }
 }
 
-TEST(DateOfTextTest, AnOffsetOf24HoursFailsTheStatement) {
-  constexpr const char* kWhy = "error: Time.MarshalText: timezone hour outside of range [0,23]";
-  EXPECT_EQ(date_of("2021-10-22 19:39:32+24:00"), kWhy);
-  EXPECT_EQ(date_of("2021-10-22 19:39:32-24:30"), kWhy);
+TEST(DateOfTextTest, AnOffsetHasLessThan24Hours) {
+  EXPECT_EQ(date_of("2021-10-22 19:39:32+24:00"), kUnreadable);
+  EXPECT_EQ(date_of("2021-10-22 19:39:32-24:30"), kUnreadable);
   EXPECT_EQ(date_of("2021-10-22 19:39:32+23:59"), "2021-10-22T19:39:32+23:59");
   EXPECT_EQ(date_of("2021-10-22 19:39:32+25:00"), kUnreadable);
 }
 
 TEST(DateOfIntegerTest, IsUnixTime) {
   EXPECT_EQ(of_integer(0), "1970-01-01T00:00:00Z");
-  EXPECT_EQ(of_integer(20211022), "1970-08-22T22:10:22Z");
+  EXPECT_EQ(of_integer(20211022), kUnreadable) << "it spells another date";
+  EXPECT_EQ(of_integer(20211032), "1970-08-22T22:10:32Z");
   EXPECT_EQ(of_integer(1634931572), "2021-10-22T19:39:32Z");
   EXPECT_EQ(of_integer(-1), "1969-12-31T23:59:59Z");
   EXPECT_EQ(of_integer(-86401), "1969-12-30T23:59:59Z");
@@ -109,18 +105,19 @@ TEST(DateOfIntegerTest, BeyondATrillionItIsMilliseconds) {
   EXPECT_EQ(of_integer(-1'000'000'000'001), "1938-04-24T22:13:19.999Z");
 }
 
-TEST(DateOfIntegerTest, MillisecondsWrapBeyond64BitsOfNanoseconds) {
+TEST(DateOfIntegerTest, FinerUnitsAreNotTakenForMilliseconds) {
   EXPECT_EQ(of_integer(9'223'372'036'854), "2262-04-11T23:47:16.854Z");
-  EXPECT_EQ(of_integer(9'223'372'036'855), "1677-09-21T00:12:43.145448384Z");
+  EXPECT_EQ(of_integer(9'223'372'036'855), kUnreadable);
+  EXPECT_EQ(of_integer(1'798'761'600'000'000), kUnreadable);
+  EXPECT_EQ(of_integer(INT64_MIN), kUnreadable);
 }
 
-TEST(DateOfIntegerTest, YearsOfFiveDigitsFailTheStatement) {
-  constexpr const char* kWhy = "error: Time.MarshalText: year outside of range [0,9999]";
+TEST(DateOfIntegerTest, YearsHaveFourDigits) {
   EXPECT_EQ(of_integer(253'402'300'799), "9999-12-31T23:59:59Z");
-  EXPECT_EQ(of_integer(253'402'300'800), kWhy);
+  EXPECT_EQ(of_integer(253'402'300'800), kUnreadable);
   EXPECT_EQ(of_integer(-62'167'219'200), "0000-01-01T00:00:00Z");
-  EXPECT_EQ(of_integer(-62'167'219'201), kWhy);
-  EXPECT_EQ(of_integer(1'000'000'000'000), kWhy);
+  EXPECT_EQ(of_integer(-62'167'219'201), kUnreadable);
+  EXPECT_EQ(of_integer(1'000'000'000'000), kUnreadable);
 }
 
 TEST(DateOfTimeTest, IsInUtcAndToTheNanosecond) {

@@ -59,8 +59,7 @@ class ResultsJsonTest : public ::testing::Test {
 
   // The text of the response.
   std::string finish(const ResultsJson::Envelope& envelope = {}) {
-    ResultsJson::Text text = std::move(json_).finish(envelope);
-    return text.impossible.empty() ? text.json : "impossible: " + text.impossible;
+    return std::move(json_).finish(envelope);
   }
   // The text of the one result, without the envelope.
   std::string only(const StatementResult& result) {
@@ -224,39 +223,6 @@ TEST_F(AssociativeTest, RowsEndInTheirTime) {
   EXPECT_EQ(only(rows_of({}, {}, {}, 0.5)), R"({"rows":[],"time":0.5})");
 }
 
-// Values that cannot be shown.
-
-constexpr const char* kInfinite =
-    "json: error calling MarshalJSON for type *http.DBResults: json: unsupported value: +Inf";
-constexpr std::int64_t kYear10000 = 253'402'300'800;
-
-TEST_F(ResultsJsonTest, ADateBeyondTheCalendarFailsItsStatementAlone) {
-  json_.add(
-      rows_of({"d"}, {"date"}, {ValueView::of_integer(0), ValueView::of_integer(kYear10000)}, 0.5));
-  json_.add(crew());
-  EXPECT_EQ(finish(), R"({"results":[{"error":"Time.MarshalText: year outside of range [0,9999]"},)"
-                      R"({"columns":["id","name"],"types":["integer","text"],)"
-                      R"("values":[[1,"mira"],[2,null]]}]})");
-}
-
-TEST_F(ResultsJsonTest, AnInfiniteNumberFailsTheWholeReply) {
-  json_.add(crew());
-  json_.add(
-      rows_of({"x"}, {"real"}, {ValueView::of_real(std::numeric_limits<double>::infinity())}));
-  EXPECT_EQ(finish(), std::string("impossible: ") + kInfinite);
-}
-
-TEST_F(ResultsJsonTest, AnInfiniteNumberInRowsThatAreVoidDoesNoHarm) {
-  const double infinity = std::numeric_limits<double>::infinity();
-  json_.begin_rows({"x"}, {"real"});
-  json_.add_row(std::vector{ValueView::of_real(infinity)});
-  json_.fail_rows("query timeout");
-  json_.add(rows_of({"x", "d"}, {"real", "date"},
-                    {ValueView::of_real(infinity), ValueView::of_integer(kYear10000)}));
-  EXPECT_EQ(finish(), R"({"results":[{"error":"query timeout"},)"
-                      R"({"error":"Time.MarshalText: year outside of range [0,9999]"}]})");
-}
-
 class PrettyTest : public ResultsJsonTest {
  protected:
   PrettyTest() : ResultsJsonTest({.pretty = true}) {}
@@ -295,15 +261,10 @@ std::string made_of(const std::vector<Step>& steps, std::size_t takes, ResultFor
   ResultsJson json(format);
   std::string text;
   for (std::size_t i = 0; i <= steps.size(); i++) {
-    if ((takes >> i & 1) != 0) {
-      const ResultsJson::Text taken = json.take();
-      if (!taken.impossible.empty()) return "impossible: " + taken.impossible;
-      text += taken.json;
-    }
+    if ((takes >> i & 1) != 0) text += json.take();
     if (i < steps.size()) steps[i](json);
   }
-  const ResultsJson::Text last = std::move(json).finish(envelope);
-  return last.impossible.empty() ? text + last.json : "impossible: " + last.impossible;
+  return text + std::move(json).finish(envelope);
 }
 
 constexpr ResultFormat kTexts{.errors = ErrorForm::kText};
@@ -387,29 +348,18 @@ TEST(TakeTest, ARequestsErrorStandsBehindTheResultsThatAreGone) {
             R"("error":"store not open","time":0.5})");
 }
 
-TEST(TakeTest, AnInfiniteNumberIsNotedUntilSomethingIsGone) {
-  const double infinity = std::numeric_limits<double>::infinity();
-  const std::vector<Step> steps = {
-      begin_read({"x"}, {"real"}),
-      add_one_row({ValueView::of_real(1.5)}),
-      add_one_row({ValueView::of_real(infinity)}),
-      add_one_row({ValueView::of_real(2.5)}),
-      end_read(0),
-  };
-  for (const std::size_t takes : {0b000000u, 0b001000u, 0b010000u, 0b100000u}) {
-    EXPECT_EQ(made_of(steps, takes, {}, {}), std::string("impossible: ") + kInfinite) << takes;
-  }
-  EXPECT_EQ(made_of(steps, 0b000100, kTexts, {}),
-            R"({"results":[{"columns":["x"],"types":["real"],"values":[[1.5]],"error":")"s +
-                kInfinite + "\"}]}");
-}
-
 // Values by the type of their column.
 
 std::string shown(std::string_view type, const ValueView& value, bool blob_array = false) {
   Bytes json;
-  const Status status = ColumnFormat(type).append(json, value, blob_array);
-  return status.ok() ? json : "error: " + status.text();
+  ColumnFormat(type).append(json, value, blob_array);
+  return json;
+}
+
+TEST(ValueJsonTest, InfiniteNumbersAreStrings) {
+  constexpr double kInfinity = std::numeric_limits<double>::infinity();
+  EXPECT_EQ(shown("real", ValueView::of_real(kInfinity)), R"("Infinity")");
+  EXPECT_EQ(shown("date", ValueView::of_real(-kInfinity)), R"("-Infinity")");
 }
 
 TEST(ValueJsonTest, PlainValuesAreShownAsTheyAre) {
@@ -421,11 +371,11 @@ TEST(ValueJsonTest, PlainValuesAreShownAsTheyAre) {
   }
 }
 
-TEST(ValueJsonTest, IntegersInBooleanColumnsAreTrueIfPositive) {
+TEST(ValueJsonTest, OnlyZeroAndOneAreBooleans) {
   EXPECT_EQ(shown("boolean", ValueView::of_integer(1)), "true");
-  EXPECT_EQ(shown("boolean", ValueView::of_integer(7)), "true");
+  EXPECT_EQ(shown("boolean", ValueView::of_integer(7)), "7");
   EXPECT_EQ(shown("boolean", ValueView::of_integer(0)), "false");
-  EXPECT_EQ(shown("boolean", ValueView::of_integer(-1)), "false");
+  EXPECT_EQ(shown("boolean", ValueView::of_integer(-1)), "-1");
   EXPECT_EQ(shown("boolean", ValueView::of_real(1)), "1");
   EXPECT_EQ(shown("boolean", ValueView::of_text("yes")), "\"yes\"");
 }
@@ -441,10 +391,10 @@ TEST(ValueJsonTest, DateColumnsShowDates) {
   EXPECT_EQ(shown("datetime(6)", ValueView::of_text("2004-02-14")), "\"2004-02-14\"");
 }
 
-TEST(ValueJsonTest, BlobsInTextLikeColumnsAreText) {
+TEST(ValueJsonTest, BlobsInTextLikeColumnsAreTextIfTheyAreUtf8) {
   for (const char* type : {"text", "json", "", "varchar(36)", "varying character(5)", "nchar(5)",
                            "native character(7)", "nvarchar", "clob"}) {
-    EXPECT_EQ(shown(type, ValueView::of_blob("a\xff")), R"("a\ufffd")") << type;
+    EXPECT_EQ(shown(type, ValueView::of_blob("a\xff")), R"("Yf8=")") << type;
     EXPECT_EQ(shown(type, ValueView::of_blob("ab"), /*blob_array=*/true), "\"ab\"") << type;
   }
 }
@@ -456,14 +406,6 @@ TEST(ValueJsonTest, OtherBlobsAreBase64OrArrays) {
     EXPECT_EQ(shown(type, ValueView::of_blob("")), "\"\"") << type;
     EXPECT_EQ(shown(type, ValueView::of_blob(""), true), "[]") << type;
   }
-}
-
-TEST(ValueJsonTest, InfiniteNumbersCannotBeShown) {
-  const double infinity = std::numeric_limits<double>::infinity();
-  EXPECT_EQ(shown("", ValueView::of_real(infinity)), std::string("error: ") + kInfinite);
-  Bytes json;
-  EXPECT_EQ(ColumnFormat("").append(json, ValueView::of_real(-infinity), false).code(),
-            Code::kUnavailable);
 }
 
 }  // namespace

@@ -247,7 +247,7 @@ void start_scrub(LocalNode& node, const net::Request& request, std::shared_ptr<n
   if (!node.is_open()) return reply->send(not_open_yet());
   if (!node.member().has_leader()) return reply->send(leader_not_found(node.counters()));
   const auto answer = [reply, served_by = node.served_by(request)](const JsonTree& found) {
-    reply->send(results_response({found.to_json(), {}}, served_by));
+    reply->send(results_response(found.to_json(), served_by));
   };
   const bool waits = request.parameters.has("wait");
   node.scrubber().begin([reply, waits, &node, answer](const Status& status) {

@@ -15,7 +15,6 @@
 #include "api/http/routing/pending_request.h"
 #include "api/http/sql/statements_body.h"
 #include "api/results/column_format.h"
-#include "common/base/check.h"
 #include "common/base/json_text.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
@@ -122,8 +121,7 @@ Result<std::optional<std::string>> owner_of_letters(LocalNode& node, const net::
 // Writes a value as /db/execute reads it.
 void append_parameter(Bytes& to, const sqlite::ValueView& value) {
   if (value.type != sqlite::ValueType::kBlob) {
-    CHECK(
-        results::ColumnFormat("", /*verbatim=*/true).append(to, value, /*blob_array=*/false).ok());
+    results::ColumnFormat("", /*verbatim=*/true).append(to, value, /*blob_array=*/false);
     return;
   }
   to += "\"x'";

@@ -59,12 +59,11 @@ net::Response failed(const Question& asked, BytesView kept) {
   for (const command::StatementResult& each : result->statements) json.add(each);
   results::ResultsJson::Envelope envelope;
   envelope.error = result->error;
-  results::ResultsJson::Text text = std::move(json).finish(envelope);
-  if (!text.impossible.empty()) return net::Response::text(500, std::move(text.impossible));
+  Bytes text = std::move(json).finish(envelope);
   // {"results":[...]} becomes ,"results":[...]
-  text.json.front() = ',';
-  text.json.pop_back();
-  return state_of(asked, "failed", std::move(text.json));
+  text.front() = ',';
+  text.pop_back();
+  return state_of(asked, "failed", std::move(text));
 }
 
 // The result that this node's store knows, or else the state `otherwise`.

@@ -24,7 +24,7 @@ net::Response still_queued(results::ResultFormat format, results::ResultsJson::E
   results::ResultsJson json(format);
   json.keep_results();
   json.add({.error = envelope.error});
-  return net::Response::json(std::move(json).finish(envelope).json);
+  return net::Response::json(std::move(json).finish(envelope));
 }
 
 // What the queue has reported about a request.
@@ -263,11 +263,10 @@ net::Response QueuedWrite::results_of(const QueuedOutcome& outcome, std::uint64_
     return still_queued(options_.format, envelope);
   }
   const bool has_results = result.error.empty() && (all_results_ || !result.ok());
-  results::ResultsJson::Text text =
-      has_results ? format_within(options_.memory_bytes_max, options_.format, result, envelope)
-                  : results::ResultsJson(options_.format).finish(envelope);
-  if (!text.impossible.empty()) return net::Response::text(500, std::move(text.impossible));
-  net::Response response = net::Response::json(std::move(text.json));
+  Bytes text = has_results
+                   ? format_within(options_.memory_bytes_max, options_.format, result, envelope)
+                   : results::ResultsJson(options_.format).finish(envelope);
+  net::Response response = net::Response::json(std::move(text));
   response.status = status;
   note_key(response, result);
   return response;

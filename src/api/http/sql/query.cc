@@ -97,14 +97,8 @@ class QueryReply final : public execution::QuerySink {
 
   // Sends the text so far. False: the client needs no more.
   bool send_piece() {
-    results::ResultsJson::Text text = json_.take();
-    if (stream_) return stream_->write(text.json);
-    if (!text.impossible.empty()) {
-      to_.reply->send(results_response(std::move(text), to_.served_by));
-      return false;
-    }
-    stream_ = to_.reply->begin(results_response({}, to_.served_by));
-    return stream_->write(text.json);
+    if (!stream_) stream_ = to_.reply->begin(results_response({}, to_.served_by));
+    return stream_->write(json_.take());
   }
 
   // Errors and the names of columns pile up without any row that would send them.
@@ -121,7 +115,7 @@ class QueryReply final : public execution::QuerySink {
   void finish_stream(const Status& status, raft::Index index) {
     results::ResultsJson::Envelope last = envelope(index);
     if (!status.ok()) last.error = status.text();
-    if (stream_->write(std::move(json_).finish(last).json)) stream_->finish();
+    if (stream_->write(std::move(json_).finish(last))) stream_->finish();
   }
 
   // Larger results are sent while they are read.

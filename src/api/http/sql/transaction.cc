@@ -127,16 +127,16 @@ net::Response response_to(Call::End wanted, const Result<transactions::Reply>& r
     const std::string& error = reply->result.error;
     envelope.error = "not committed: " + (error.empty() ? "a statement has failed" : error);
   }
-  // The client must learn the name of its transaction, even if JSON cannot hold a value.
-  std::optional<results::ResultsJson::Text> text = format_if_it_fits(
-      memory.bytes_left(), options.format, reply->result, envelope, /*keeps_results=*/true);
+  // The client must learn the name of its transaction, even if the results do not fit.
+  std::optional<Bytes> text = format_if_it_fits(memory.bytes_left(), options.format, reply->result,
+                                                envelope, /*keeps_results=*/true);
   if (!text) {
     if (envelope.error.empty()) envelope.error = why_no_results(reply->result);
     results::ResultsJson none(options.format);
     none.keep_results();
     text = std::move(none).finish(envelope);
   }
-  net::Response response = net::Response::json(std::move(text->json));
+  net::Response response = net::Response::json(*std::move(text));
   response.status = status;
   note_key(response, reply->result);
   return response;

@@ -77,15 +77,13 @@ class OutcomeSink final : public execution::QuerySink {
       return {.json =
                   error_json("the result of a live query may have at most 256 KiB: add a LIMIT")};
     }
-    results::ResultsJson::Text text = std::move(json_).finish({});
-    return {.json = text.impossible.empty() ? std::move(text.json) : error_json(text.impossible),
-            .is_final = !may_do_better_};
+    return {.json = std::move(json_).finish({}), .is_final = !may_do_better_};
   }
 
   [[nodiscard]] Bytes error_json(const std::string& error) const {
     results::ResultsJson::Envelope envelope;
     envelope.error = error;
-    return results::ResultsJson(format_).finish(envelope).json;
+    return results::ResultsJson(format_).finish(envelope);
   }
 
   const results::ResultFormat format_;
