@@ -33,7 +33,7 @@ class HttpReceiver final : public Receiver {
       if (!response.ok()) {
         return {response.error().code(), without_url_paths(response.error().text())};
       }
-      if (response->status == 200 || response->status == 202) return {};
+      if (response->status / 100 == 2) return {};
       // Other redirects ask for a GET, which would carry no changes.
       const bool moves = response->status == 307 || response->status == 308;
       if (!moves || response->redirect_url.empty()) return failure(response->status);
