@@ -80,6 +80,8 @@ Result<std::vector<std::string>> resolve_service(const SrvConfig& config, Resolv
   const Result<std::vector<SrvRecord>> records = resolver.services_of(config.dns_name());
   if (!records.ok()) return records.error();
   std::vector<std::string> addresses;
+  // The name of a node that is down may not resolve, while the others have a cluster.
+  Status failure;
   for (const SrvRecord& record : *records) {
     if (record.target.empty()) {
       return Status(Code::kUnavailable,
@@ -87,9 +89,13 @@ Result<std::vector<std::string>> resolve_service(const SrvConfig& config, Resolv
     }
     // A target is a complete name: the dot disables the search list of resolv.conf.
     const Result<std::vector<std::string>> found = resolver.addresses_of(record.target + ".");
-    if (!found.ok()) return found.error();
+    if (!found.ok()) {
+      failure = found.error();
+      continue;
+    }
     for (const std::string& ip : *found) addresses.push_back(join_host_port(ip, record.port));
   }
+  if (addresses.empty()) RETURN_IF_ERROR(failure);
   tidy(addresses);
   return addresses;
 }

@@ -148,7 +148,9 @@ std::string reason_in(const HttpAnswer& answer) {
     }
   }
   if (!reason.empty()) return reason;
-  if (answer.status == 404) return "there is no gateway for API v3 (etcd 3.4 or later has one)";
+  if (answer.status == 404) {
+    return "there is no gateway for API v3: set enable-grpc-gateway to true, in etcd 3.4 or later";
+  }
   return "HTTP status " + std::to_string(answer.status);
 }
 
