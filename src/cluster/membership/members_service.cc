@@ -290,6 +290,9 @@ void MembersService::hand_over(std::string node_id, Done then) {
 
 Status MembersService::hand_over_now(const std::string& node_id) {
   RETURN_IF_ERROR(changer_.leads());
+  if (membership_log_.raft_status().transferring) {
+    return {Code::kUnavailable, "leadership transfer in progress"};
+  }
   const replica::Membership membership = membership_log_.membership();
   if (!node_id.empty()) {
     const std::optional<raft::RaftId> id = membership.find_node(node_id);
@@ -307,16 +310,19 @@ Status MembersService::hand_over_now(const std::string& node_id) {
     return each.first == membership_log_.raft_id() || !membership.find(each.first)->votes;
   });
   if (all.empty()) return {Code::kInvalid, "cannot find peer"};
-  const auto best = std::max_element(
-      all.begin(), all.end(), [](const auto& a, const auto& b) { return a.second < b.second; });
-  return transfer(best->first);
+  // The voter with the longest log may have just stopped.
+  Status status;
+  do {
+    const auto best = std::max_element(
+        all.begin(), all.end(), [](const auto& a, const auto& b) { return a.second < b.second; });
+    status = transfer(best->first);
+    all.erase(best);
+  } while (status.code() == Code::kDeadline && !all.empty() && changer_.leads().ok());
+  return status;
 }
 
 Status MembersService::transfer(raft::RaftId to) {
   const TimePoint deadline = clock_.now() + options_.transfer_timeout;
-  if (membership_log_.raft_status().transferring) {
-    return {Code::kUnavailable, "leadership transfer in progress"};
-  }
   membership_log_.transfer(to);
   while (clock_.now() < deadline) {
     const raft::Core::Status status = membership_log_.raft_status();

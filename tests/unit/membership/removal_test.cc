@@ -59,7 +59,20 @@ TEST_F(MembersServiceTest, LeaderWithoutSuccessorIsNotRemoved) {
   membership_log_.elect_instead(kSelf);
   std::future<std::string> removed = ask_to_remove("one");
   sleep_over(kPoll, options_.transfer_timeout);
+  sleep_over(kPoll, options_.transfer_timeout);
   EXPECT_EQ(removed.get(), "deadline: leadership transfer timeout");
+}
+
+TEST_F(MembersServiceTest, NextVoterIsTriedIfTheMostAdvancedOneDoesNotTakeOver) {
+  membership_log_.match(kSecond, 9);
+  membership_log_.match(kThird, 10);
+  membership_log_.elect_instead(kSelf);
+  std::future<std::string> removed = ask_to_remove("one");
+  clock_.await_sleeper(clock_.now() + kPoll);
+  membership_log_.elect_instead(kSecond);
+  sleep_over(kPoll, options_.transfer_timeout);
+  EXPECT_EQ(removed.get(), "not leader: not leader");
+  EXPECT_THAT(told(), ElementsAre("leaves", "transfer to 3", "transfer to 2"));
 }
 
 // Removing silent members.
