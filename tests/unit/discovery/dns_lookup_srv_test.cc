@@ -27,9 +27,11 @@ TEST_F(SrvLookupTest, EveryAddressOfEveryTargetIsANode) {
   EXPECT_THAT(*lookup_.find(), ElementsAre("10.0.0.1:7", "10.0.0.2:4002", "[fd00::2]:4002"));
 }
 
-TEST_F(SrvLookupTest, MissingTargetFailsLookup) {
+TEST_F(SrvLookupTest, FailsOnlyIfNoTargetResolves) {
+  resolver_.addresses.erase("a.db.local.");
+  EXPECT_THAT(*lookup_.find(), ElementsAre("10.0.0.1:7"));
   resolver_.addresses.erase("b.db.local.");
-  EXPECT_EQ(lookup_.find().error().text(), "lookup b.db.local.: no such host");
+  EXPECT_EQ(lookup_.find().error().text(), "lookup a.db.local.: no such host");
 }
 
 TEST_F(SrvLookupTest, MissingServiceIsAnError) {

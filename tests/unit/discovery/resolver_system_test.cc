@@ -105,11 +105,11 @@ TEST_F(SystemResolverTest, MissingNameIsReported) {
       "lookup _rqlite._tcp.x.local: there is no SRV record");
 }
 
-TEST_F(SystemResolverTest, UnresolvableTargetFailsService) {
+TEST_F(SystemResolverTest, UnresolvableTargetIsLeftOut) {
   std::vector<std::string> records = kThree;
   records.push_back("--srv-host=_rqlite._tcp.db.local,gone.db.local,4002");
   EXPECT_EQ(find(DiscoMode::kDnsSrv, R"({"name":"db.local"})", records),
-            "lookup gone.db.local.: no such host");
+            find(DiscoMode::kDnsSrv, R"({"name":"db.local"})", kThree));
 }
 
 TEST_F(SystemResolverTest, TruncatedResponsesAreReadOverTcp) {
