@@ -202,7 +202,13 @@ std::optional<std::string> OriginPolicy::refusal_without_star(const net::Request
 
 std::optional<std::string> OriginPolicy::refusal_unless_listed(const net::Request& request) const {
   const Values origins = request.headers->values("Origin");
-  return allows_all() || lists(origins) ? refusal(request) : refusal_of_page(origins, request);
+  const auto is_own_loopback = [&request](std::string_view origin) {
+    const std::string host = host_in(origin.substr(origin.rfind('/') + 1)).host;
+    return is_own(origin, *request.headers) && is_one_of(host, {"localhost", "127.0.0.1", "::1"});
+  };
+  const bool is_known =
+      allows_all() || lists(origins) || std::ranges::all_of(origins, is_own_loopback);
+  return is_known ? refusal(request) : refusal_of_page(origins, request);
 }
 
 bool OriginPolicy::lists(const Values& origins) const {

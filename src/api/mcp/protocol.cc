@@ -135,7 +135,9 @@ net::Response introduce(const Envelope& envelope, JsonView params, std::string_v
     result["_meta"]["io.modelcontextprotocol/serverInfo"] = server;
     result["supportedVersions"] = supported_revisions();
   } else {
-    const std::string asked = params["protocolVersion"].string().value_or("");
+    std::string asked = params["protocolVersion"].string().value_or("");
+    // This revision alone obliges a server to take batches. Its clients know the one before.
+    if (asked == "2025-03-26") asked = "2024-11-05";
     const bool agrees = is_supported(asked) && asked != kModernRevision;
     result["protocolVersion"] = agrees ? std::string_view(asked) : kLastLegacyRevision;
     result["serverInfo"] = server;

@@ -396,8 +396,11 @@ def test_message_has_at_most_one_mebibyte(shared):
 @pytest.mark.parametrize("allowed", ["", "https://app.example", "*"])
 def test_only_allowed_origins_may_call(start_node, allowed):
     node = start_node("-http-allow-origin", allowed)
+    assert Agent(node, {"Origin": f"http://{node.address}"}).send("tools/call", name="schema").status == 200
     # After DNS rebinding, a foreign page seems to have the node's own origin.
-    for origin in "https://app.example", "https://other.example", "null", f"http://{node.address}":
+    rebound = Agent(node, {"Origin": "http://rebound.example", "Host": "rebound.example"})
+    assert rebound.send("tools/call", name="schema").status == (200 if allowed == "*" else 403)
+    for origin in "https://app.example", "https://other.example", "null", "http://localhost:1":
         reply = Agent(node, {"Origin": origin}).send("tools/call", name="schema")
         assert reply.status == (200 if allowed in (origin, "*") else 403), origin
         assert reply.status == 403 or reply.headers["Access-Control-Allow-Origin"] == allowed

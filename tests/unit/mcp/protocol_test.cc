@@ -47,6 +47,8 @@ class ProtocolTest : public ::testing::Test {
 TEST_F(ProtocolTest, InitializeAgreesOnALegacyRevision) {
   EXPECT_EQ(legacy("initialize", R"({"protocolVersion":"2024-11-05"})"), "200");
   EXPECT_EQ(field("result", "protocolVersion"), R"("2024-11-05")");
+  EXPECT_EQ(legacy("initialize", R"({"protocolVersion":"2025-03-26"})"), "200");
+  EXPECT_EQ(field("result", "protocolVersion"), R"("2024-11-05")") << "the other one has batches";
   EXPECT_EQ(legacy("initialize", R"({"protocolVersion":"2025-06-18"})"), "200");
   EXPECT_EQ(field("result", "protocolVersion"), R"("2025-06-18")");
   for (const std::string other : {"1999-01-01", "2026-07-28"}) {
