@@ -147,6 +147,10 @@ constexpr bool restores_keys(std::uint32_t level) { return level >= kNinthLevel;
 constexpr bool loads_shadow_tables(std::uint32_t level) { return level >= kNinthLevel; }
 // An erasure of history also drops the rows in the results that members keep for retries.
 constexpr bool erasure_covers_outcomes(std::uint32_t level) { return level >= kNinthLevel; }
+// A text that changes no row has neither the ID nor the count of an earlier statement.
+constexpr bool reports_only_own_changes(std::uint32_t level) { return level >= kNinthLevel; }
+// The error after the last value of AUTOINCREMENT does not blame the disk.
+constexpr bool names_exhausted_ids(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

@@ -131,6 +131,14 @@ class RowsCollector final : public QuerySink {
   bool lacks_memory_ = false;
 };
 
+// A full disk is no fault of a statement. So only PRAGMA max_page_count has the same error.
+void name_exhausted_ids(const sqlite::Connection& connection, Error& error) {
+  if (error.fault == Fault::kStatement && error.text == "database or disk is full" &&
+      !connection.authorizer().settings().has_set("max_page_count")) {
+    error.text = "AUTOINCREMENT rowid exhausted";
+  }
+}
+
 }  // namespace
 
 void describe_columns(const Statement& statement, bool first_row, command::RequestFlags flags,
@@ -189,6 +197,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   was_local_ = false;
   had_too_many_rows_ = false;
   was_in_transaction_ = !connection_.is_autocommit();
+  has_changed_rows_ = false;
   cache_.forget_prepared_unless(connection_.compile_stamp());
   if (!is_same_text && !flags.unified && !flags.spreads_keys) last_cached_ = cache_.find(sql);
   Error error = flags.unified        ? run_unified(sql, parameters, result)
@@ -435,7 +444,14 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword, Binde
     if (const auto version = statement.new_schema_version())
       options_.schema_log->note(statement.sql(), *version);
   }
-  if (error.ok() && (is_exact ? changes_rows() : !returning)) {
+  if (!error.ok()) {
+    if (options_.names_exhausted_ids) name_exhausted_ids(connection_, error);
+    return error;
+  }
+  // Not total_changes(), which also moves whenever a full-text index writes out its buffer.
+  has_changed_rows_ = has_changed_rows_ || (connection_.changes() > 0 && changes_rows());
+  const bool has_changes = has_changed_rows_ || !options_.reports_only_own_changes;
+  if (is_exact ? changes_rows() : !returning && has_changes) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();
   }

@@ -46,6 +46,8 @@ class StatementRunner {
     bool skips_copies = false;       // VACUUM INTO does nothing
     bool hides_times = false;        // from the log and the list of slow statements
     bool completes_vacuums = false;  // otherwise PRAGMA incremental_vacuum frees only one page
+    bool reports_only_own_changes = false;  // level.h documents these two
+    bool names_exhausted_ids = false;
     SlowestStatements::Attempts* attempts = nullptr;  // null: slow runs count at once
   };
 
@@ -133,6 +135,7 @@ class StatementRunner {
   // Every member holds a result in memory while it applies the entry. Queries, whose results go
   // only to the client, have no such limit.
   const std::size_t rows_bytes_max_ = options_.branch_rows_bytes_max.value_or(256 << 20);
+  bool has_changed_rows_ = false;  // a statement of the text that runs
   bool had_too_many_rows_ = false;
   bool was_in_transaction_ = false;  // when the last SQL statement began
   bool ran_as_query_ = false;

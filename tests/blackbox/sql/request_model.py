@@ -180,6 +180,7 @@ class Model:
     def _run_all(self, sql, values):
         """All statements of the text; the result of the last."""
         result, used = self._written(0, 0), 0
+        self.has_changed_rows = False
         while sql:
             statement = Statement(self.database, sql)
             try:
@@ -196,11 +197,17 @@ class Model:
 
     def _run(self, statement, sql):
         if len(statement) > 0 and not statement.only_reads and keyword(sql) not in CONTROL:
-            return self._shown(Rows(statement))
+            rows = Rows(statement)
+            self.has_changed_rows |= self.database.changes > 0
+            return self._shown(rows)
         rowid = self.database.last_insert_rowid
         statement.step()
         if keyword(sql) == "VACUUM":
             self.database.last_insert_rowid = rowid
+        is_change = keyword(sql) in ("INSERT", "REPLACE", "UPDATE", "DELETE", "WITH")
+        self.has_changed_rows |= is_change and not statement.only_reads and self.database.changes > 0
+        if not self.has_changed_rows:
+            return self._written(0, 0)
         return self._written(self.database.last_insert_rowid, self.database.changes)
 
     # Parameters and results.
