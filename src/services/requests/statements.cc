@@ -7,6 +7,7 @@
 
 #include "common/sql/outline.h"
 #include "common/sql/shape.h"
+#include "common/sql/statements.h"
 #include "storage/sqlite/text/sql_text.h"
 
 namespace rqlite::requests {
@@ -22,6 +23,19 @@ void StatementsWriter::take_session(BytesView text) {
   if (checked.forbidden) written_.forbidden = *checked.forbidden;
   if (!checked.copies.empty()) written_.forbidden = "a session cannot have a VACUUM INTO";
   builder_->set_session(*session);
+}
+
+// A copy may fail on only some members, and all must go on alike. So its error ends no request.
+void StatementsWriter::check_order_of_copies(BytesView sql) {
+  for (const std::string_view statement : sql::split_statements(sql)) {
+    if (sql::first_keyword(statement) == sql::Keyword::kVacuumInto) {
+      has_copied_ = true;
+    } else if (has_copied_ && !sql::only_selects(statement) && written_.forbidden.empty()) {
+      written_.forbidden =
+          "only reads may follow VACUUM INTO, because its failure would not stop the script: send "
+          "the other statements once you have its result";
+    }
+  }
 }
 
 void StatementsWriter::begin_statement(BytesView sql) {
@@ -41,6 +55,7 @@ void StatementsWriter::begin_statement(BytesView sql) {
       if (checked.has_settings) sqlite::take_out_settings(to_run_);
     }
   }
+  if (stops_at_errors_ && !written_.copies.empty()) check_order_of_copies(sql);
   builder_->begin_statement(to_run_.empty() ? sql : to_run_);
 }
 

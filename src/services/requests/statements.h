@@ -32,7 +32,9 @@ class StatementsWriter {
   // `key`, if not empty, is the request's idempotency key.
   explicit StatementsWriter(command::RequestFlags flags, BytesView key = {},
                             Texts texts = Texts::kToRun)
-      : texts_(texts), builder_(std::in_place, written_.encoded, flags, key) {}
+      : texts_(texts),
+        stops_at_errors_(flags.bails || flags.is_all_or_nothing),
+        builder_(std::in_place, written_.encoded, flags, key) {}
 
   // As the methods of command::RequestBuilder.
   void set_session(const command::Session& session) { builder_->set_session(session); }
@@ -50,9 +52,12 @@ class StatementsWriter {
 
  private:
   void take_session(BytesView text);
+  void check_order_of_copies(BytesView sql);
   [[nodiscard]] bool has_statement() const { return written_.count > 0; }
 
   Texts texts_;
+  const bool stops_at_errors_;
+  bool has_copied_ = false;  // an earlier statement is a VACUUM INTO
   Statements written_;
   std::optional<command::RequestBuilder> builder_;
   Bytes last_sql_;  // as it was sent

@@ -382,7 +382,8 @@ std::size_t ScriptRunner::show(const output::SqlResponse& response, std::size_t 
     }
     if (!has_error(result)) continue;
     note_failed_copy(statement.sql, statement.place);
-    if (differs_in_sqlite3(result)) note_failure(statement);
+    const bool is_copy = sql::first_keyword(statement.sql) == sql::Keyword::kVacuumInto;
+    if (differs_in_sqlite3(result) || is_copy) note_failure(statement);
     // After an error that only some members may have, later statements have run, and must not run
     // again. A request without a session in its response has only read.
     if (is_atomic || (i + 1 < results.size() && !response.session.empty())) continue;
