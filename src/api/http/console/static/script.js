@@ -117,7 +117,7 @@ export async function runScript(text, {atomic, options, signal, isDry = false}) 
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
   const {results, time, error, changes, schema_changed: schemaChanged, warnings, raft_index: index} =
     await (isDry ? sendDry : send)(
-      steps.map((step) => step.text), (isAtomic ? "&bail" : "") + options, signal);
+      steps.map((step) => step.text), (steps.length > 1 ? "&bail" : "") + options, signal);
   const preview = isDry && {changes, schemaChanged, warnings, error};
   if (error) return {outcomes: [], seconds: time, preview};
   const last = results.length - 1;
