@@ -171,7 +171,7 @@ def test_failed_sql_text_leaves_no_transaction_open(crew, text, error):
 
 
 def test_forbidden_statements_in_sql_text_are_refused(crew):
-    reply = load(crew, "CREATE TABLE t(x); PRAGMA journal_mode=DELETE")
+    reply = load(crew, "CREATE TABLE t(x); PRAGMA wal_checkpoint")
     assert (reply.status, reply.text) == (200, '{"results":[],"error":"disallowed pragma"}')
     assert crew.query(["SELECT * FROM t"]).results == [{"error": "no such table: t"}]
 
@@ -344,3 +344,16 @@ def test_kill_during_load_leaves_old_or_new_database(node, crew, home):
         assert node.client.column("SELECT n FROM marks ORDER BY rowid") == marks
         node.client.must(f"INSERT INTO marks VALUES({turn})")
         marks.append(turn)
+
+
+def test_statements_about_the_original_file_are_left_out(client):
+    text = """PRAGMA journal_mode = WAL; pragma synchronous=OFF;
+              CREATE TABLE t(a); CREATE INDEX t_a ON t(a); INSERT INTO t VALUES(7);
+              ANALYZE sqlite_schema;
+              INSERT INTO sqlite_stat1 VALUES('t', 't_a', '1 1');
+              INSERT INTO "sqlite_stat4" VALUES('t', 't_a',
+                                                '1 1', '0 0', '0 0', X'03010907');
+           """
+    assert load(client, text + "SELEC 1").headers["X-Rqlite-Error-Line"] == "7"
+    assert "error" not in load(client, text).text
+    assert client.rows("SELECT a, stat FROM t, sqlite_stat1") == [[7, "1 1"]]

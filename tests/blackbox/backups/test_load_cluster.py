@@ -38,7 +38,7 @@ def test_sql_text_goes_through_any_node(trio):
 
 
 def test_failed_line_is_named_through_any_node(trio):
-    for node, wrong in zip(trio, ["SELEC 1", "SELECT\njson('{')", "PRAGMA journal_mode=DELETE"]):
+    for node, wrong in zip(trio, ["SELEC 1", "SELECT\njson('{')", "PRAGMA wal_checkpoint"]):
         text = f"INSERT INTO t(v) VALUES('a\nb');\n\n-- next\n{wrong};\nSELECT 1;"
         assert node.client.send("POST", "/db/load", text).headers["X-Rqlite-Error-Line"] == "5"
 

@@ -180,6 +180,7 @@ void load_text(RequestOptions options, std::shared_ptr<net::Reply> reply, LocalN
   const std::uint64_t needed = cost.of(*sql);
   held = node.memory().admit(needed, least / RequestMemory::kCopies, reply);
   if (!held.ok()) return reply->send(refused(options, held));
+  sqlite::blank_out_statements_about_file(*sql);
   sqlite::drop_tables_of_vector_indexes(*sql);
   sqlite::wrap_in_transaction(*sql);
   options.names_error_line = true;

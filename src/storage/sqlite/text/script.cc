@@ -1,7 +1,9 @@
 #include "storage/sqlite/text/script.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -76,6 +78,25 @@ void drop_tables_of_vector_indexes(std::string& sql) {
   if (!tables.contains(unwanted.front())) return;
   for (const std::string& each : unwanted) {
     if (tables.contains(each)) sql += "\n;DROP TABLE IF EXISTS " + sql::quoted_name(each);
+  }
+}
+
+void blank_out_statements_about_file(std::string& sql) {
+  const auto is_about_file = [](std::string_view statement) {
+    sql::Scanner scanner(statement);
+    const std::string_view verb = scanner.next();
+    if (equal_ignoring_case(verb, "pragma")) {
+      return is_one_of(sql::read_pragma(scanner).name, {"journal_mode", "synchronous"});
+    }
+    return equal_ignoring_case(verb, "insert") && equal_ignoring_case(scanner.next(), "into") &&
+           is_one_of(sql::unquoted(scanner.next()), {"sqlite_stat3", "sqlite_stat4"});
+  };
+  sql::StatementReader reader(sql);
+  while (const auto statement = reader.next()) {
+    if (!is_about_file(statement->text)) continue;
+    std::ranges::replace_if(
+        std::span(sql).subspan(statement->begin, statement->end - statement->begin),
+        [](char c) { return c != '\n'; }, ' ');
   }
 }
 

@@ -15,6 +15,11 @@ void wrap_in_transaction(std::string& sql);
 // so this appends statements that drop them, as convert_vector_indexes() does for a file.
 void drop_tables_of_vector_indexes(std::string& sql);
 
+// Replaces the statements that only concern the file from which `sql` was made with blanks, so that
+// all lines keep their numbers: the choice of a journal or of syncs, and the rows of sqlite_stat4,
+// which this SQLite does not use.
+void blank_out_statements_about_file(std::string& sql);
+
 // SQLite ends a comment only at a line feed. If all lines end with carriage returns only, replaces
 // each one that ends a comment with a line feed, so that the next line is not skipped. Quoted text
 // is unchanged.
