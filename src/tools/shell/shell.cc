@@ -225,14 +225,11 @@ NodeClient::Options node_options(const Options& options) {
     return node;
   }
   if (node.login.empty()) return node;
-  // Only the variable can have a password with colons: rqlite refuses them on the command line.
-  const auto colons = std::ranges::count(node.login, ':');
-  const auto password =
-      colons == 0 ? terminal::ask_for_password("Password of " + node.login + ": ") : std::nullopt;
-  if (password) {
+  if (node.login.contains(':')) return node;
+  if (const auto password = terminal::ask_for_password("Password of " + node.login + ": ")) {
     node.login += ":" + *password;
-  } else if (colons == 0 || (colons > 1 && options.user)) {
-    node.mistake = "the user must be given as name:password, with one colon";
+  } else {
+    node.mistake = "the user must be given as name:password";
   }
   return node;
 }
