@@ -376,7 +376,9 @@ class Shell {
     }
     if (session_.exit_status() != 0) return session_.exit_status();
     const bool has_failed = !is_connected || session_.has_failed() || out_.error() != 0;
-    const bool tells_failure = options_.exit_on_error || options_.bail;
+    // A person has seen the errors of a session, and has perhaps corrected them.
+    const bool is_attended = streams_.is_typed && options_.commands.empty() && is_connected;
+    const bool tells_failure = !is_attended || options_.exit_on_error || options_.bail;
     return (tells_failure && has_failed) || session_.script().is_stopped() || has_abandoned ? 1 : 0;
   }
 
@@ -399,12 +401,7 @@ int run_shell(const std::vector<std::string>& arguments) {
   Result<Options> options = parse_options(arguments, file_exists);
   if (!options.ok()) {
     fmt::print(stderr, "ERR! {}\n", options.error().text());
-    const bool tells_failure = std::ranges::any_of(arguments, [](const std::string& each) {
-      // SQL or a command as an argument implies --bail.
-      const bool runs = each.find(' ') != std::string::npos || find_command(each) != nullptr;
-      return runs || each == "-e" || each == "--exit-on-error" || each == "--bail";
-    });
-    return tells_failure || options.error().code() != Code::kInvalid ? 1 : 0;
+    return 1;
   }
   if (options->wants_help || options->wants_version) {
     const bool is_shown = Streams().is_shown;
@@ -416,7 +413,7 @@ int run_shell(const std::vector<std::string>& arguments) {
   if (host != nullptr && !options->has_address) {
     if (const Status status = apply_host_variable(host, *options); !status.ok()) {
       fmt::print(stderr, "{}\n", status.text());
-      return options->exit_on_error || options->bail ? 1 : 0;
+      return 1;
     }
   }
   return Shell(*options).run();
