@@ -19,9 +19,10 @@ namespace rqlite::shell {
 // Reads a script, and finds the line ends at which a statement ends.
 //
 // A statement ends at its `;`. As in scripts for rqlite, it also ends with a line if SQLite's
-// grammar says that it is complete, and that the next token cannot continue it. As in sqlite3, a
-// line with only `GO` or `/` stands for a `;`. If it may also be a name or a division, the piece
-// is ambiguous: the reader never makes a complete statement go on past such a line.
+// grammar says that it is complete, and that the next token cannot continue it. A pause ends it
+// too, unless it writes rows that a condition could select. As in sqlite3, a line with only `GO` or
+// `/` stands for a `;`. If it may also be a name or a division, the piece is ambiguous: the reader
+// never makes a complete statement go on past such a line.
 class ScriptReader {
  public:
   // Whether there is more to read, or the end, within this time.
@@ -45,7 +46,7 @@ class ScriptReader {
   // Up to `bytes` of the text after the last piece. Waits for it at most 250 ms in all.
   std::string peek(std::size_t bytes);
 
-  // The lines come from a person, so no pause ends an UPDATE or a DELETE. An empty line does.
+  // The lines come from a person, so an empty line ends an UPDATE or a DELETE.
   void set_typed() { is_typed_ = true; }
 
   // Whether another piece has begun to arrive.
