@@ -8,7 +8,6 @@
 #include "common/base/check.h"
 #include "common/base/text_encoding.h"
 #include "tools/csv/encoding.h"
-#include "tools/csv/encoding_detector.h"
 #include "tools/csv/file_kind.h"
 #include "tools/csv/number_text.h"
 #include "tools/csv/row_reader.h"
@@ -51,16 +50,13 @@ std::string rows_of(BytesView text, char separator, std::size_t piece) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const BytesView file(reinterpret_cast<const char*>(data), size);
   static_cast<void>(csv::other_kind(file));
-  csv::EncodingDetector detector;
-  detector.add(file.substr(0, size / 2));
-  detector.add(file.substr(size / 2));
-  const Result<csv::EncodingDetector::Found> found = detector.finish();
-  if (!found.ok()) return 0;
+  const Result<csv::EncodingMark> mark = csv::read_mark(file);
+  if (!mark.ok()) return 0;
 
-  csv::TextDecoder decoder(found->encoding);
+  const bool is_old = mark->encoding == csv::Encoding::kUtf8 && !check_utf8(file).ok();
+  csv::TextDecoder decoder(is_old ? csv::Encoding::kWindows1252 : mark->encoding);
   Bytes text;
-  const Status status = decoder.decode(file.substr(found->mark_bytes), text);
-  CHECK(status.ok() || found->encoding != csv::Encoding::kUtf8);
+  static_cast<void>(decoder.decode(file.substr(mark->bytes), text));
   CHECK(check_utf8(text).ok());
 
   const char separator = csv::declared_separator(text).value_or(csv::detect_separator(text));

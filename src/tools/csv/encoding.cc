@@ -100,6 +100,18 @@ std::string encoding_names() {
   return names;
 }
 
+Result<EncodingMark> read_mark(BytesView start) {
+  if (start.starts_with("\xef\xbb\xbf")) return EncodingMark{Encoding::kUtf8, 3};
+  if (start.starts_with(BytesView("\xff\xfe\0\0", 4))) {
+    return invalid("the file is UTF-32; save it as UTF-8");
+  }
+  if (start.starts_with("\xff\xfe")) return EncodingMark{Encoding::kUtf16Little, 2};
+  if (start.starts_with("\xfe\xff")) return EncodingMark{Encoding::kUtf16Big, 2};
+  // No table begins with a NUL character, but the first character of UTF-16 is usually ASCII.
+  if (start.size() < 2 || (start[0] == '\0') == (start[1] == '\0')) return EncodingMark();
+  return EncodingMark{start[0] == '\0' ? Encoding::kUtf16Big : Encoding::kUtf16Little, 0};
+}
+
 TextDecoder::TextDecoder(Encoding encoding)
     : encoding_(encoding), converter_(open_converter(encoding)) {}
 

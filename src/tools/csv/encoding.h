@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -51,6 +52,14 @@ std::string_view name_of(Encoding encoding);
 std::optional<Encoding> encoding_named(std::string_view name);
 // The names of all encodings, separated by commas.
 std::string encoding_names();
+
+// What the first bytes of a file say about its encoding: UTF-8, unless they are those of UTF-16.
+struct EncodingMark {
+  Encoding encoding = Encoding::kUtf8;
+  std::size_t bytes = 0;  // of the byte-order mark, which is not part of the text
+};
+// kInvalid for UTF-32.
+Result<EncodingMark> read_mark(BytesView start);
 
 // Converts a text to UTF-8, piece by piece.
 class TextDecoder {

@@ -1,10 +1,12 @@
 #include "tools/csv/table_file.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
 
-#include "tools/csv/encoding_detector.h"
+#include "common/base/text_encoding.h"
 #include "tools/csv/file_kind.h"
 #include "tools/csv/separator.h"
 
@@ -19,6 +21,34 @@ Status read_piece(File& file, std::uint64_t offset, Bytes& piece) {
   const Result<std::size_t> got = file.read(offset, piece.data(), piece.size());
   piece.resize(got.ok() ? *got : 0);
   return got.status();
+}
+
+// Nothing tells the older encodings apart for certain, so the user must name such a one.
+Status check_is_utf8(File& file) {
+  constexpr std::size_t kCharacterBytesMax = 4;
+  std::uint64_t line = 1;
+  Bytes piece;
+  for (std::uint64_t offset = 0;;) {
+    RETURN_IF_ERROR(read_piece(file, offset, piece));
+    if (piece.empty()) return {};
+    // The next piece begins with a character that this one may have cut.
+    const std::size_t end = std::min(piece.size(), kPieceBytes - kCharacterBytesMax);
+    std::size_t at = 0;
+    while (at < end) {
+      const BytesView rest = BytesView(piece).substr(at);
+      const BytesView ascii = rest.substr(0, ascii_length(rest));
+      line += static_cast<std::uint64_t>(std::ranges::count(ascii, '\n'));
+      const std::size_t length = ascii.empty() ? utf8_sequence_length(rest) : ascii.size();
+      if (length == 0) {
+        return invalid(fmt::format(
+            "line {} is not UTF-8. Name the file's encoding, as in --encoding Windows-1252 for "
+            "Western Europe, or --encoding Windows-1250 for Central Europe",
+            line));
+      }
+      at += length;
+    }
+    offset += at;
+  }
 }
 
 // Decodes a file piece by piece.
@@ -87,23 +117,15 @@ Result<TableFile> TableFile::open(std::unique_ptr<File> file, Known known,
 }
 
 Status TableFile::find_encoding(std::optional<Encoding> known) {
-  EncodingDetector detector;
-  Bytes piece;
-  for (std::uint64_t offset = 0;; offset += piece.size()) {
-    RETURN_IF_ERROR(read_piece(*file_, offset, piece));
-    if (piece.empty()) break;
-    const std::string kind = offset == 0 ? other_kind(piece) : "";
-    if (!kind.empty()) return invalid(kind);
-    detector.add(piece);
-  }
-  if (known == Encoding::kUtf8) RETURN_IF_ERROR(detector.check_utf8());
-  const Result<EncodingDetector::Found> found = detector.finish();
-  if (!found.ok() && !known) return found.error();
-  survey_.encoding = known.value_or(found.ok() ? found->encoding : Encoding::kUtf8);
+  Bytes start;
+  RETURN_IF_ERROR(read_piece(*file_, 0, start));
+  if (const std::string kind = other_kind(start); !kind.empty()) return invalid(kind);
+  const Result<EncodingMark> mark = read_mark(start);
+  if (!mark.ok()) return mark.error();
+  survey_.encoding = known.value_or(mark->encoding);
   // A mark of another encoding than the given one is text.
-  if (found.ok() && found->encoding == survey_.encoding) survey_.mark_bytes = found->mark_bytes;
-  if (!known) survey_.encoding_examples = found->examples;
-  return {};
+  if (mark->encoding == survey_.encoding) survey_.mark_bytes = mark->bytes;
+  return survey_.encoding == Encoding::kUtf8 ? check_is_utf8(*file_) : Status();
 }
 
 Status TableFile::find_separator(std::optional<char> known) {

@@ -18,8 +18,6 @@ namespace rqlite::csv {
 struct Survey {
   Encoding encoding = Encoding::kUtf8;
   std::uint64_t mark_bytes = 0;  // of the byte-order mark
-  // Words that show whether the encoding is right; empty if it is certain.
-  std::string encoding_examples;
   char separator = ',';
   bool declares_separator = false;  // its first row is "sep=;"
   // The first rows, each with all fields: enough to find the header.

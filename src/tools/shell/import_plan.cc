@@ -70,10 +70,6 @@ std::string counted(std::size_t number, std::string_view noun) {
 void note_encoding(const csv::Survey& survey, bool is_dry_run, std::vector<std::string>& notes) {
   if (survey.encoding == csv::Encoding::kUtf8 && !is_dry_run) return;
   notes.push_back(fmt::format("the encoding is {}", csv::name_of(survey.encoding)));
-  if (!survey.encoding_examples.empty()) {
-    notes.back() += fmt::format(", if these words are right: {}; --encoding names another one",
-                                survey.encoding_examples);
-  }
 }
 
 void note_separator(const csv::Survey& survey, const ImportArguments& arguments,

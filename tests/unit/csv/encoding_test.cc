@@ -43,6 +43,21 @@ TEST(EncodingTest, BytesWithoutMeaningAreErrors) {
             "a; Windows-1250 does not define the byte 0x81 here");
 }
 
+TEST(EncodingTest, FirstBytesTellOnlyUnicode) {
+  const auto marked = [](BytesView start) {
+    const Result<EncodingMark> mark = read_mark(start);
+    return mark.ok() ? std::string(name_of(mark->encoding)) + " " + std::to_string(mark->bytes)
+                     : mark.error().text();
+  };
+  EXPECT_EQ(marked(""), "UTF-8 0");
+  EXPECT_EQ(marked("\xef\xbb\xbfZ"), "UTF-8 3");
+  EXPECT_EQ(marked(BytesView("\xff\xfe\x41\0", 4)), "UTF-16LE 2");
+  EXPECT_EQ(marked(BytesView("\xfe\xff\0\x41", 4)), "UTF-16BE 2");
+  EXPECT_EQ(marked(BytesView("\x41\0,\0", 4)), "UTF-16LE 0");
+  EXPECT_EQ(marked(BytesView("\0\x41\0,", 4)), "UTF-16BE 0");
+  EXPECT_EQ(marked(BytesView("\xff\xfe\0\0", 4)), "the file is UTF-32; save it as UTF-8");
+}
+
 TEST(EncodingTest, NamesAreKnownAsProgramsWriteThem) {
   EXPECT_EQ(encoding_named("utf-8"), Encoding::kUtf8);
   EXPECT_EQ(encoding_named("WINDOWS-1252"), Encoding::kWindows1252);

@@ -35,7 +35,7 @@ TEST_F(TableFileTest, SurveysTheWholeFile) {
 }
 
 TEST_F(TableFileTest, RowsCanBeReadAgain) {
-  const Result<TableFile> table = open("Z\xfcrich,1\n");
+  const Result<TableFile> table = open("Z\xfcrich,1\n", {.encoding = Encoding::kWindows1252});
   ASSERT_TRUE(table.ok());
   for (int i = 0; i < 2; i++) {
     std::uint64_t bytes = 0;
@@ -72,16 +72,26 @@ TEST_F(TableFileTest, BlanksAfterAllSeparatorsAreFound) {
 TEST_F(TableFileTest, AnErrorOfTheEncodingNamesTheLine) {
   EXPECT_EQ(open("a\nb\x81\n", {.encoding = Encoding::kWindows1252}).status().text(),
             "line 2: Windows-1252 does not define the byte 0x81");
-  EXPECT_EQ(open("a\nb\x81\n", {.encoding = Encoding::kUtf8}).status().text(),
-            "line 2: the byte 0x81 is not UTF-8");
+}
+
+TEST_F(TableFileTest, NoOldEncodingIsGuessed) {
+  EXPECT_THAT(open("town\nZ\xfcrich\n").status().text(),
+              ::testing::StartsWith("line 2 is not UTF-8. Name the file's encoding"));
+  EXPECT_FALSE(open("\xef\xbb\xbf\xc3").ok());
+}
+
+TEST_F(TableFileTest, CharactersMayCrossThePiecesOfTheFile) {
+  for (std::size_t shift = 0; shift < 6; shift++) {
+    const Bytes lines = Bytes((1 << 20) - shift, '\n') + "😀\n";
+    EXPECT_TRUE(open(lines).ok()) << shift;
+    EXPECT_THAT(open(lines + "\xff").status().text(),
+                ::testing::StartsWith("line " + std::to_string((1 << 20) - shift + 2) + " "));
+  }
 }
 
 TEST_F(TableFileTest, AFileThatCannotBeUnderstoodIsRefused) {
   EXPECT_EQ(open("a\n\"b\n").status().text(),
             "line 2: the quote that opens a field here is never closed");
-  EXPECT_EQ(open("é\n\xe9\n").status().text(),
-            "line 2: the byte 0xe9 is not UTF-8, but other characters are; save the file in one "
-            "encoding");
 }
 
 }  // namespace

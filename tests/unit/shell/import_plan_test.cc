@@ -136,14 +136,12 @@ TEST(ImportPlanTest, SkippedRowsAreNotLookedAt) {
   EXPECT_EQ(plan_import(survey, arguments, {{.name = "a"}, {.name = "b"}})->first_row, 3u);
 }
 
-TEST(ImportPlanTest, UncertainEncodingIsReported) {
+TEST(ImportPlanTest, EncodingAndSeparatorAreReported) {
   csv::Survey survey = survey_of({{"a"}, {"b"}});
   survey.encoding = csv::Encoding::kWindows1252;
-  survey.encoding_examples = "\"Zürich\"";
   survey.separator = csv::RowReader::kNoSeparator;
   EXPECT_THAT(plan_import(survey, {}, {})->notes,
-              ElementsAre("the encoding is Windows-1252, if these words are right: \"Zürich\"; "
-                          "--encoding names another one",
+              ElementsAre("the encoding is Windows-1252",
                           "the file has a single column; --separator , splits it at its commas"));
 }
 
