@@ -21,6 +21,10 @@ bool survives_as_integer(std::string_view text) {
 bool survives_as_real(std::string_view text) {
   constexpr std::size_t kBytesMax = 32;
   if (text.size() > kBytesMax) return false;
+  // Oracle writes 0.6 as .6.
+  const std::size_t sign = text.starts_with('-') ? 1 : 0;
+  if (text.substr(sign).starts_with('.'))
+    return survives_as_real(std::string(text).insert(sign, "0"));
   const double number = std::strtod(std::string(text).c_str(), nullptr);
   const std::size_t point = text.find('.');
   const std::size_t decimals = point == std::string_view::npos ? 0 : text.size() - point - 1;

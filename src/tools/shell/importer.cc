@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <deque>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "common/base/json_text.h"
@@ -49,6 +50,11 @@ std::string_view noun_of(csv::ValueKind kind, bool is_one) {
       return is_one ? "a date such as 2024-01-31" : "dates such as 2024-01-31";
   }
   return "";
+}
+
+// Such a row usually has a separator in a value, so that its other values have moved.
+bool has_extra_values(const csv::Row& row, std::size_t fields) {
+  return !std::ranges::all_of(row.fields | std::views::drop(fields), &std::string_view::empty);
 }
 
 bool is_outcome_unknown(Code code) {
@@ -138,6 +144,7 @@ Status Importer::choose_types() {
     if (!has_row.ok()) return has_row.error();
     if (!*has_row) break;
     if (n < plan_.first_row || (row.is_blank() && plan_.fields > 1)) continue;
+    if (has_extra_values(row, plan_.fields)) continue;
     if (!survey.has_number()) first_with_number = n;
     for (std::size_t i = 0; i < columns; i++) {
       const auto text = values_->read(row, plan_.targets[i].field, csv::ValueKind::kAny).text;
@@ -244,12 +251,14 @@ void Importer::add(const csv::Row& row, InsertBatch& batch) {
     add_values({.fields = {""}, .are_quoted = {false}, .line = row.line - blank_rows_}, batch);
   }
   const std::size_t fields = row.fields.size();
+  if (has_extra_values(row, plan_.fields)) {
+    rows_failed_++;
+    return complain(row.line,
+                    fmt::format("expected {} columns but found {} - the row is not stored",
+                                plan_.fields, fields));
+  }
   if (fields < plan_.fields) {
     complain(row.line, fmt::format("expected {} columns but found {} - filling the rest with NULL",
-                                   plan_.fields, fields));
-  } else if (std::any_of(row.fields.begin() + static_cast<std::ptrdiff_t>(plan_.fields),
-                         row.fields.end(), [](std::string_view field) { return !field.empty(); })) {
-    complain(row.line, fmt::format("expected {} columns but found {} - extras ignored",
                                    plan_.fields, fields));
   }
   add_values(row, batch);
@@ -374,7 +383,7 @@ Status Importer::show_first_rows() {
     const Result<bool> has_row = rows.next(row);
     if (!has_row.ok()) return has_row.error();
     if (!*has_row) break;
-    if (i < plan_.first_row || row.is_blank()) continue;
+    if (i < plan_.first_row || row.is_blank() || has_extra_values(row, plan_.fields)) continue;
     for (const ImportPlan::Target& each : plan_.targets) {
       const auto text = values_->read(row, each.field, each.kind).text;
       const bool is_number = text && each.column.stores_numbers() && csv::is_number(*text);
