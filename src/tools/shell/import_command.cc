@@ -88,6 +88,11 @@ Status parse_null(const std::string& text, ImportArguments& to) {
   return {};
 }
 
+Status parse_key(const std::string& text, ImportArguments& to) {
+  to.key = text;
+  return {};
+}
+
 struct ImportOption {
   std::string_view name;
   Status (*parse)(const std::string& value, ImportArguments& to);
@@ -95,7 +100,7 @@ struct ImportOption {
 constexpr ImportOption kImportOptions[] = {
     {"--separator", parse_separator}, {"--skip", parse_skip},       {"--encoding", parse_encoding},
     {"--columns", parse_columns},     {"--decimal", parse_decimal}, {"--null", parse_null},
-    {"--dates", parse_dates}};
+    {"--dates", parse_dates},         {"--key", parse_key}};
 
 // Sets the option that `name` stands for, whose value may be the next word of `rest`.
 Status set_option(const std::string& name, std::string_view& rest, ImportArguments& to) {

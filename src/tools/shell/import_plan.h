@@ -23,6 +23,7 @@ struct ImportArguments {
   std::vector<std::string> columns = {};       // --columns: for each field; empty: it is left out
   std::optional<char> decimal_separator = {};  // --decimal
   std::optional<csv::DateOrder> date_order = {};  // --dates
+  std::string key = {};                           // --key: the idempotency key of the first request
   bool is_dry_run = false;
   bool infers_types = false;
   bool has_session_separator = false;  // that of `known` is from .separator

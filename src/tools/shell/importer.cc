@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/base/worker.h"
 #include "common/sql/scanner.h"
+#include "storage/command/result.h"
 #include "tools/csv/input_file.h"
 #include "tools/csv/number_text.h"
 #include "tools/output/sql_literal.h"
@@ -89,7 +90,7 @@ Status Importer::run() {
   say_what_did_not_fit();
   if (rows_failed_ > 0) session_.set_failed();
   if (!status.ok()) {
-    return Status(status.code(), status.text() + "; " + progress_so_far(status.code()));
+    return Status(status.code(), status.text() + "; " + progress_so_far());
   }
   session_.console().write_line(
       counted_rows(rows_imported_) + " imported into " + arguments_.table +
@@ -207,6 +208,8 @@ Status Importer::send_rows() {
   InsertBatch sent = filling;
   std::uint64_t rows_read = 0;  // with those of `sent`
   std::optional<Result<curl::Response>> response;
+  std::string key = arguments_.key;
+  rows_done_ = plan_.first_row;
   Worker sender("import");
   while (true) {
     const Result<bool> has_rows = fill(rows, filling);
@@ -223,7 +226,9 @@ Status Importer::send_rows() {
     std::swap(filling, sent);
     filling.clear();
     sender.post([&] {
-      response = session_.node().send(session_.script().client().request_for(sent.take_body()));
+      curl::Request request = session_.script().client().request_for(sent.take_body());
+      uncertain_key_ = add_key(request, std::exchange(key, {}));
+      response = session_.node().send(std::move(request));
     });
   }
 }
@@ -281,6 +286,9 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
             fmt::format("{}; it is not known whether the rows of lines {} to {} are stored",
                         response.error().text(), lines.front(), lines.back())};
   }
+  // A repetition would get this answer again, even if it is an error.
+  if (response->status / 100 == 4 || response->header("Idempotency-Replayed"))
+    uncertain_key_.clear();
   if (response->status != 200) {
     return refusal(response->status, trimmed(response->body));
   }
@@ -289,7 +297,10 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
     const Result<output::SqlResponse> parsed =
         output::SqlResponse::parse(std::move(response->body));
     if (!parsed.ok()) return parsed.error();
-    if (!parsed->error.empty()) return {Code::kFailed, parsed->error};
+    if (!parsed->error.empty() && parsed->error != command::kResultsNotKept) {
+      return {Code::kFailed, parsed->error};
+    }
+    uncertain_key_.clear();
     if (!parsed->results.empty() && parsed->results.size() < lines.size()) {
       return {Code::kFailed,
               fmt::format("line {} has ended the import: {}", lines[parsed->results.size() - 1],
@@ -302,6 +313,7 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
       complain(lines[i], "INSERT failed: " + error);
     }
   }
+  uncertain_key_.clear();
   rows_failed_ += failed.size();
   rows_imported_ += batch.rows() - failed.size();
   last_line_ = lines.back();
@@ -397,14 +409,15 @@ Status Importer::show_first_rows() {
   return {};
 }
 
-std::string Importer::progress_so_far(Code code) const {
-  if (rows_imported_ == 0) {
-    return is_outcome_unknown(code) ? "no other rows are imported" : "no rows are imported";
-  }
-  std::string text =
-      fmt::format("{} imported, up to line {}", counted_rows(rows_imported_), last_line_);
+std::string Importer::progress_so_far() const {
+  if (rows_imported_ == 0 && uncertain_key_.empty()) return "no rows are imported";
   const std::uint64_t rows = rows_done_ - (file_->survey().declares_separator ? 1 : 0);
-  return text + "; to go on after them: .import " + arguments_.to_go_on(rows, plan_.columns());
+  // The same rows form the same request, which the cluster then executes at most once.
+  const std::string key = uncertain_key_.empty() ? "" : "--key " + uncertain_key_ + " ";
+  const std::string command = ".import " + key + arguments_.to_go_on(rows, plan_.columns());
+  if (rows_imported_ == 0) return "no other rows are imported; to go on: " + command;
+  return fmt::format("{} imported, up to line {}; to go on after them: {}",
+                     counted_rows(rows_imported_), last_line_, command);
 }
 
 }  // namespace rqlite::shell

@@ -60,8 +60,8 @@ class Importer {
   void complain(std::uint64_t line, std::string_view what);
   void say_what_did_not_fit();
   void say_line(const std::string& text);
-  // Which rows are stored, for an error with this code, which ends the import.
-  [[nodiscard]] std::string progress_so_far(Code code) const;
+  // Which rows are stored, for an error that ends the import.
+  [[nodiscard]] std::string progress_so_far() const;
 
   Session& session_;
   const ImportArguments arguments_;
@@ -77,6 +77,8 @@ class Importer {
   std::uint64_t rows_failed_ = 0;
   std::uint64_t complaints_ = 0;
   std::uint64_t last_line_ = 0;  // of the last row whose outcome is known
+  // The idempotency key of a request that may be stored or not; empty: there is none.
+  std::string uncertain_key_;
   // Values that are stored but are not of the kind of their column, by the index of their target.
   struct Misfits {
     std::uint64_t count = 0;

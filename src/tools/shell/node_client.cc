@@ -49,12 +49,15 @@ constexpr std::array<std::pair<int, std::string_view>, 27> kReasons{{
     {504, "Gateway Timeout"},
 }};
 
-// With it, a host recognizes a write that another one has received before.
-std::string new_key() {
-  return fmt::format("rqlite-shell-{:016x}{:016x}", random_from_system(), random_from_system());
-}
-
 }  // namespace
+
+std::string add_key(curl::Request& request, std::string key) {
+  if (key.empty()) {
+    key = fmt::format("rqlite-shell-{:016x}{:016x}", random_from_system(), random_from_system());
+  }
+  request.headers.emplace_back(kKeyHeader, key);
+  return key;
+}
 
 void add_to_query(std::string& url, std::string_view parameters) {
   url.append(url.find('?') == std::string::npos ? "?" : "&").append(parameters);
@@ -93,9 +96,7 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
   set_limit(request, limit);
   const bool has_key = std::ranges::any_of(
       request.headers, [](const auto& field) { return field.first == kKeyHeader; });
-  if (options_.hosts.size() > 1 && request.method == "POST" && !has_key) {
-    request.headers.emplace_back(kKeyHeader, new_key());
-  }
+  if (options_.hosts.size() > 1 && request.method == "POST" && !has_key) add_key(request);
   bool has_data = false;  // part of a response was used: another host must not begin again
   if (request.on_piece) {
     request.on_piece = [&has_data, on_piece = std::move(request.on_piece)](BytesView piece) {
@@ -131,8 +132,7 @@ Result<curl::Response> NodeClient::send_statements(curl::Request request, Hosts 
     return hosts == Hosts::kAny ? send(std::move(request)) : send_once(std::move(request));
   };
   if (!asks_node_to_cancel_) return send_it();
-  const std::string key = new_key();
-  request.headers.emplace_back(kKeyHeader, key);
+  const std::string key = add_key(request);
   std::unique_ptr<Canceller> canceller(new Canceller{url_at(host(), "db/cancel?key=" + key)});
   {
     MutexLock lock(mutex_);

@@ -104,6 +104,10 @@ class NodeClient {
   std::unique_ptr<Canceller> canceller_ GUARDED_BY(mutex_);  // of the current request
 };
 
+// Gives `request` an idempotency key, with which a host recognizes a write that the cluster has
+// executed before. Returns the key, which is a new one if `key` is empty.
+std::string add_key(curl::Request& request, std::string key = "");
+
 // Appends "name=value", or several of them, to the query of `url`.
 void add_to_query(std::string& url, std::string_view parameters);
 
