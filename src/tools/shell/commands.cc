@@ -116,6 +116,7 @@ constexpr std::array kCommands{
         undo_write, /*is_relied_on=*/true, /*stops_script=*/true},
     Command{".watch", ".watch SQL", "Show the result of a query whenever it changes, until Ctrl-C",
             watch_query},
+    Command{".web", ".web", "Open the console of the node in a browser", open_console},
     // Habits from other shells.
     Command{".header", "", "", show_or_set_headers},
     Command{".index", "", "", show_indexes},

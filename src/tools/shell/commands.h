@@ -100,6 +100,9 @@ Status dry_run(Session& session, const std::string& argument);
 // In watch_command.cc.
 Status watch_query(Session& session, const std::string& argument);
 
+// In web_command.cc.
+Status open_console(Session& session, const std::string& argument);
+
 // In history_commands.cc.
 Status list_history(Session& session, const std::string& argument);
 Status show_or_set_at(Session& session, const std::string& argument);

@@ -29,7 +29,8 @@ constexpr std::array kHelpTopics{
     HelpTopic{"Mistakes", ".dry-run .history .at .undo",
               ".dry-run DELETE FROM orders WHERE total = 0"},
     HelpTopic{"Cluster", ".nodes .leader .stepdown .promote .demote .remove", ".nodes all"},
-    HelpTopic{"Node", ".ready .status .queue .expvar .snapshot .reap .sysdump", ".queue failed"},
+    HelpTopic{"Node", ".ready .status .queue .expvar .snapshot .reap .sysdump .web",
+              ".queue failed"},
     HelpTopic{"Session", ".show .pager .bail .consistency .forcewrites .help .exit .quit",
               ".pager off"},
 };
