@@ -1415,6 +1415,39 @@ paths:
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /db/optimize:
+    post:
+      operationId: optimize
+      tags: [Cluster]
+      summary: Analyze the tables whose statistics are missing or outdated
+      x-permissions: [optimize]
+      parameters:
+        - name: limit
+          in: query
+          description: The rows to sample of each index, or 0 for all.
+          schema: {type: integer, minimum: 0, maximum: 2147483647, default: 1000}
+        - $ref: "#/components/parameters/timeout"
+        - $ref: "#/components/parameters/retries"
+        - $ref: "#/components/parameters/redirect"
+      responses:
+        "200":
+          description: The number of tables and new indexes that were analyzed.
+          headers:
+            X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [tables_optimized]
+                properties:
+                  tables_optimized: {type: integer}
+        "301": {$ref: "#/components/responses/ToLeader"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "500": {$ref: "#/components/responses/Failed"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /reap:
     post:
       operationId: reap

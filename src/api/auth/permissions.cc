@@ -17,6 +17,7 @@ Permissions Permissions::of_name(std::string_view name) noexcept {
       {"join-read-replica", kJoinReadOnly},  // its name in rqlite since v10.3
       {"leader-ops", kLeaderOps},
       {"load", kLoad},
+      {"optimize", kOptimize},
       {"promote", kPromote},
       {"query", kQuery},
       {"ready", kReady},

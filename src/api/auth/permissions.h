@@ -15,6 +15,7 @@ enum class Permission : std::uint8_t {
   kJoinReadOnly,
   kLeaderOps,
   kLoad,
+  kOptimize,
   kPromote,
   kQuery,
   kReady,

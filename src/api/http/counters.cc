@@ -28,6 +28,7 @@ constexpr std::array<std::string_view, kCounters> kNames = {
     "num_status",
     "tls_cert_fetched",
     "ui",
+    "user_optimizes",
     "user_reaps",
     "user_snapshots",
 };

@@ -33,6 +33,7 @@ enum class Counter : std::uint8_t {
   kStatus,
   kTlsCertFetched,
   kUi,
+  kUserOptimizes,
   kUserReaps,
   kUserSnapshots,
 };

@@ -10,6 +10,7 @@
 #include "api/http/admin/load.h"
 #include "api/http/admin/member_commands.h"
 #include "api/http/admin/membership.h"
+#include "api/http/admin/optimize.h"
 #include "api/http/admin/status.h"
 #include "api/http/console.h"
 #include "api/http/history/history.h"
@@ -248,6 +249,9 @@ std::span<const Route> routes() {
        takes({"not_utf8 raft_index timings errors pretty", kForwarding})
            .guards({"tables", kWriteGuards}),
        kOfLoad},
+      {"/db/optimize", false, "POST", {kOptimize}, {}, Counter::kUserOptimizes,
+       routed(kOnce, optimize_operation()),
+       takes({"limit", kForwarding}).guards({"limit dry_run"})},
       {"/db/sql", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kSqlAnalyze,
        local(analyze_sql),
        takes({"q split timings pretty"}),

@@ -251,9 +251,6 @@ Status Maintenance::change_record(const std::function<void(MaintenanceRecord&)>&
 
 namespace {
 
-// Rows that ANALYZE reads of each index. SQLite recommends 100 to 1000.
-constexpr int kAnalysisLimit = 1000;
-
 // The first error of a batch with one request.
 Status status_of(const Result<Applied>& outcome) {
   if (!outcome.ok()) return outcome.error();
@@ -261,16 +258,48 @@ Status status_of(const Result<Applied>& outcome) {
   return error.empty() ? Status() : Status(Code::kFailed, error);
 }
 
-Result<std::vector<std::string>> plan_analyses(sqlite::Connection& connection) {
-  Result<std::vector<std::string>> statements = sqlite::wanted_analyses(connection);
-  if (statements.ok() && !statements->empty()) {
-    statements->insert(statements->begin(),
-                       fmt::format("PRAGMA analysis_limit={}", kAnalysisLimit));
-  }
-  return statements;
+// Runs the statements as one request through the log.
+MaintenanceTarget::Work work_of(Store& store, std::vector<std::string> statements) {
+  return [&store, statements = std::move(statements)](std::function<void(Status)> then) {
+    Bytes batch;
+    {
+      command::RequestBuilder request(batch, {});
+      for (const std::string& statement : statements) request.begin_statement(statement);
+    }
+    store.database().write(std::move(batch),
+                           on_outcome([then = std::move(then)](const Result<Applied>& outcome) {
+                             then(status_of(outcome));
+                           }));
+  };
+}
+
+using Analyses = Result<std::vector<std::string>>;
+
+void find_analyses(Store& store, std::function<void(Analyses)> then) {
+  store.database().on_writer([then = std::move(then)](const Result<execution::Writer*>& writer) {
+    then(writer.ok() ? sqlite::wanted_analyses((*writer)->connection()) : writer.error());
+  });
+}
+
+MaintenanceTarget::Work work_of_analyses(Store& store, std::vector<std::string> analyses,
+                                         int limit) {
+  analyses.insert(analyses.begin(), fmt::format("PRAGMA analysis_limit={}", limit));
+  return work_of(store, std::move(analyses));
 }
 
 }  // namespace
+
+void optimize(Store& store, int limit, std::function<void(Result<std::size_t>)> then) {
+  if (const Status may = store.database().may_write(); !may.ok()) return then(may);
+  find_analyses(store, [&store, limit, then = std::move(then)](Analyses analyses) {
+    if (!analyses.ok()) return then(analyses.error());
+    const std::size_t count = analyses->size();
+    if (count == 0) return then(count);
+    work_of_analyses(store, *std::move(analyses), limit)([count, then](const Status& status) {
+      then(status.ok() ? Result<std::size_t>(count) : status);
+    });
+  });
+}
 
 Status MaintenanceWork::may_maintain() {
   if (Status may = store_.database().may_write(); !may.ok()) return may;
@@ -283,33 +312,17 @@ void MaintenanceWork::plan(MaintenanceTask task, std::function<void(Result<Work>
     case MaintenanceTask::kVacuum: {
       const Status room = check_room_for_vacuum();
       if (!room.ok()) return then(room);
-      return then(run({"VACUUM"}));
+      return then(work_of(store_, {"VACUUM"}));
     }
     case MaintenanceTask::kOptimize:
-      return store_.database().on_writer(
-          [this, then = std::move(then)](const Result<execution::Writer*>& writer) {
-            if (!writer.ok()) return then(writer.error());
-            Result<std::vector<std::string>> statements = plan_analyses((*writer)->connection());
-            if (!statements.ok()) return then(statements.error());
-            then(statements->empty() ? Work() : run(std::move(*statements)));
-          });
+      return find_analyses(store_, [this, then = std::move(then)](Analyses analyses) {
+        if (!analyses.ok()) return then(analyses.error());
+        then(analyses->empty() ? Work()
+                               : work_of_analyses(store_, *std::move(analyses), kAnalysisLimit));
+      });
     case MaintenanceTask::kScrub:
       return then(store_.options().scrub);
   }
-}
-
-MaintenanceWork::Work MaintenanceWork::run(std::vector<std::string> statements) {
-  return [this, statements = std::move(statements)](std::function<void(Status)> then) {
-    Bytes batch;
-    {
-      command::RequestBuilder request(batch, {});
-      for (const std::string& statement : statements) request.begin_statement(statement);
-    }
-    store_.database().write(std::move(batch),
-                            on_outcome([then = std::move(then)](const Result<Applied>& outcome) {
-                              then(status_of(outcome));
-                            }));
-  };
 }
 
 // A member whose disk fills up during VACUUM would stall there, and all writes with it.

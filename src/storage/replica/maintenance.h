@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -163,6 +164,13 @@ class Maintenance {
 
 class Store;
 
+// Rows that ANALYZE reads of each index. SQLite recommends 100 to 1000.
+inline constexpr int kAnalysisLimit = 1000;
+
+// Runs the task kOptimize now, with this limit; 0: none. Calls `then`, once and on any thread, with
+// the number of tables and new indexes that it has analyzed.
+void optimize(Store& store, int limit, std::function<void(Result<std::size_t>)> then);
+
 // The maintenance tasks of a store: VACUUM if the disk has space for it, ANALYZE with a row limit
 // for tables with missing or stale statistics, and the scrub of Store::Options.
 class MaintenanceWork final : public MaintenanceTarget {
@@ -173,8 +181,6 @@ class MaintenanceWork final : public MaintenanceTarget {
   void plan(MaintenanceTask task, std::function<void(Result<Work>)> then) override;
 
  private:
-  // Runs the statements as one request through the log.
-  [[nodiscard]] Work run(std::vector<std::string> statements);
   Status check_room_for_vacuum();
 
   Store& store_;

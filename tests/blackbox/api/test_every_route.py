@@ -33,7 +33,7 @@ def requests_for(node):
         "/console/")]
     yield from [("POST", path) for path in (
         f"/db/undo/{name}", "/db/queue/failed?all", "/snapshot", "/reap", "/leader", "/scrub?wait",
-        "/slow-query?threshold=1s")]
+        "/slow-query?threshold=1s", "/db/optimize")]
     yield "POST", "/db/query?level=linearizable", [COUNT]
     yield "POST", f"/db/query?at={name}", [COUNT]
     yield "POST", "/db/sql", [COUNT]

@@ -15,7 +15,7 @@ queued_executions_leadership_lost queued_executions_no_leader queued_executions_
 queued_executions_num_stmts_rx queued_executions_num_stmts_tx queued_executions_ok
 queued_executions_retry_limited
 queued_executions_unknown_error queued_executions_wait queued_executions_wait_timeout
-request_stmts_rx requests sql_analyze tls_cert_fetched ui user_reaps user_snapshots""".split()
+request_stmts_rx requests sql_analyze tls_cert_fetched ui user_optimizes user_reaps user_snapshots""".split()
 # All that there is, whether this server does it or not.
 NAMES = {
     "cdc.service": """batcher_events_write batcher_reads batcher_write_ignored batcher_writes

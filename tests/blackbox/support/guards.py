@@ -7,8 +7,8 @@ from typing import NamedTuple
 from node import ROOT
 
 JSON = "application/json; charset=utf-8"
-ALL = ["backup", "demote", "execute", "history", "join", "join-read-only", "leader-ops", "load", "promote",
-       "query", "ready", "remove", "snapshot", "status", "ui"]
+ALL = ["backup", "demote", "execute", "history", "join", "join-read-only", "leader-ops", "load", "optimize",
+       "promote", "query", "ready", "remove", "snapshot", "status", "ui"]
 
 
 class Route(NamedTuple):
@@ -69,6 +69,7 @@ ROUTES = [
     Route("GET", "/db/sql?q=SELECT%201", ["query"], JSON),
     Route("POST", "/db/sql", ["query"], JSON),
     Route("POST", "/boot", ["load"], None),
+    Route("POST", "/db/optimize", ["optimize"], None),
     Route("POST", "/reap", ["snapshot"], None),
     Route("GET", "/slow-query", ["leader-ops"], JSON),
     Route("POST", "/slow-query?threshold=0s", ["leader-ops"], JSON),

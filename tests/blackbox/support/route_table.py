@@ -36,6 +36,7 @@ ROUTES = [
     ("/db/queue/failed", "GET POST DELETE", None, [], ["/db/queue/failedX"]),
     ("/boot", "POST", None, [], ["/boot/", "/bootX"]),
     ("/snapshot", "POST", None, [], ["/snapshot/"]),
+    ("/db/optimize", "POST", None, [], ["/db/optimize/", "/db/optimizeX"]),
     ("/reap", "POST", None, [], ["/reap/", "/reapX"]),
     ("/scrub", "POST", JSON, [], ["/scrub/", "/scrubX"]),
     ("/slow-query", "GET POST", JSON, [], ["/slow-query/"]),

@@ -17,6 +17,7 @@ TEST(PermissionsTest, EachHasItsName) {
       {"join", kJoin},
       {"join-read-only", kJoinReadOnly},
       {"leader-ops", kLeaderOps},
+      {"optimize", kOptimize},
       {"load", kLoad},
       {"query", kQuery},
       {"ready", kReady},
