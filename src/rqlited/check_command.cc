@@ -74,7 +74,7 @@ void check_service_files(const Options& options, const Clock& clock, Mistakes& m
   if (options.disco()) {
     mistakes.add("-disco-config", Discovery::open(options, {}, false, {}, clock).status());
   }
-  mistakes.add(check_otlp_files(options, clock));
+  mistakes.add(check_otlp_settings(options, clock));
 }
 
 }  // namespace

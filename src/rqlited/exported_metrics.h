@@ -13,9 +13,9 @@
 
 namespace rqlite::rqlited {
 
-// Fails if a certificate or the key for the collector cannot be used. The exporter itself reads
-// them only when it connects.
-Status check_otlp_files(const Options& options, const Clock& clock);
+// Fails if a certificate or the key for the collector cannot be used, which the exporter itself
+// reads only when it connects, or if a variable of OpenTelemetry is malformed.
+Status check_otlp_settings(const Options& options, const Clock& clock);
 
 // -otlp-endpoint. Without it, all methods do nothing.
 //
@@ -32,14 +32,18 @@ class ExportedMetrics {
   // Sends them. Call it last, because it may wait some seconds for the collector.
   void send_last();
 
-  // For /status.
+  // For /status and /debug/vars.
   void add_to(json::JsonTree& tree) const;
+  void add_to(monitoring::CounterMaps& maps) const;
 
  private:
+  [[nodiscard]] otlp::Exporter::Report report() const;
+
   const Options& options_;
   const Clock& clock_;
   const WallTime created_at_;
   std::unique_ptr<otlp::Exporter> exporter_;  // null: not started
+  std::atomic<bool> has_started_{false};      // other threads may then use `exporter_`
   std::atomic<bool> is_running_{false};
 };
 

@@ -181,7 +181,7 @@ int run(const std::vector<std::string>& arguments) {
   }
   const sigset_t all_signals = block_hangup_too(signals, line.options);
   say_hello(arguments, line);
-  if (const Status usable = check_otlp_files(line.options, system_clock()); !usable.ok()) {
+  if (const Status usable = check_otlp_settings(line.options, system_clock()); !usable.ok()) {
     say_failed(usable);
     return 1;
   }

@@ -154,7 +154,7 @@ Status Node::prepare_restore() {
 }
 
 void Node::export_metrics() {
-  exported_.start([this] { return http::counter_maps(api_->node()); });
+  exported_.start([this] { return http::counters_and_gauges(api_->node()); });
   teardown_.add(Phase::kServices, [this] { exported_.stop(); });
 }
 

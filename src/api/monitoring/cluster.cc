@@ -19,7 +19,8 @@ using Peer = peer::RaftTransport::PeerReport;
 
 // In the order of forwarding::RequestKind.
 constexpr std::array<std::string_view, forwarding::kRequestKinds> kKinds = {
-    "execute", "query", "request", "backup", "load", "remove", "stepdown", "other"};
+    "execute", "query",    "request", "backup", "load",
+    "remove",  "stepdown", "promote", "demote", "other"};
 
 template <typename Of>
 std::uint64_t sum_of(const std::vector<net::ClientReport>& connections, Of of) {
@@ -49,6 +50,10 @@ Counts cluster_counts(Cluster& cluster, const Cluster::Report& report) {
       {"num_load_req", received[RequestKind::kLoad]},
       {"num_remove_node_req", received[RequestKind::kRemoveNode]},
       {"num_stepdown_req", received[RequestKind::kStepdown]},
+      {"num_promote_node_req", received[RequestKind::kPromote]},
+      {"num_demote_node_req", received[RequestKind::kDemote]},
+      {"num_unauthorized_req", counters.unauthorized},
+      {"num_request_too_large", counters.too_large},
       {"num_notify_req", counters.notifications},
       {"num_join_req", counters.join_requests},
       {"num_conn_rejected", report.port.turned_away},
@@ -77,6 +82,8 @@ Counts proxy_counts(const forwarding::Counters& counters) {
       {"remote_loads", forwarded[RequestKind::kLoad]},
       {"remote_remove_node", forwarded[RequestKind::kRemoveNode]},
       {"remote_stepdowns", forwarded[RequestKind::kStepdown]},
+      {"remote_promote_node", forwarded[RequestKind::kPromote]},
+      {"remote_demote_node", forwarded[RequestKind::kDemote]},
   };
 }
 
@@ -198,6 +205,7 @@ void add_cluster_counts(CounterMaps& maps, Cluster& cluster) {
                     {"num_unregistered_handlers", counters.unknown_routes}});
   put(maps["store"], {{"num_joins", counters.membership.joins},
                       {"num_ignored_joins", counters.membership.ignored_joins},
+                      {"num_rejected_joins", counters.membership.rejected_joins},
                       {"num_promotes", counters.membership.promotes},
                       {"num_demotes", counters.membership.demotes},
                       {"num_ignored_promotes", counters.membership.ignored_promotes},

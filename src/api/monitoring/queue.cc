@@ -127,4 +127,12 @@ void add_queue_counts(CounterMaps& maps, const queue::Report& report) {
                       {"num_flush", at(report.flushes, queue::FlushReason::kDrain)}});
 }
 
+void add_queue_gauges(CounterMaps& maps, const queue::Report& report) {
+  put(maps["queue.state"], {{"depth", report.depth},
+                            {"in_flight", report.in_flight},
+                            {"backlog", report.backlog},
+                            {"spool_bytes", report.spool_bytes},
+                            {"dead_letters", report.dead_letters}});
+}
+
 }  // namespace rqlite::monitoring

@@ -131,7 +131,7 @@ JsonTree sqlite_status(replica::Store& store, const replica::Store::Report& repo
   tree["extensions"] = list_of(sqlite::names_of(store.options().connection.extensions));
   tree["path"] = store.paths().main();
   tree["size"] = disk.main_bytes;
-  tree["wal_size"] = wal_bytes;
+  add_size(tree, "wal_size", wal_bytes);
   if (disk.modified) tree["last_modified"] = json::date_of_time(*disk.modified);
   for (const auto& [name, value] : report.writer_settings) {
     tree["pragmas"]["rw"][name] = value;
@@ -426,6 +426,19 @@ void add_store_counts(CounterMaps& maps, replica::Store& store) {
   put(maps["proto"], {{"num_requests", report.proposed},
                       {"num_uncompressed_requests", report.proposed},
                       {"num_uncompressed_bytes", report.proposed_bytes}});
+}
+
+void add_store_gauges(CounterMaps& maps, replica::Store& store) {
+  const replica::Store::Report report = store.report();
+  put(maps["raft"], {{"term", report.raft.term.value()},
+                     {"commit_index", report.raft.commit.value()},
+                     {"applied_index", report.applied.value()}});
+  const DiskUsage usage = read_disk_usage(store, /*with_details=*/true);
+  const DiskUsage::Details disk = usage.details.value_or(DiskUsage::Details());
+  put(maps["store.files"], {{"database_size", disk.main_bytes},
+                            {"wal_size", usage.wal_bytes},
+                            {"raft_log_size", disk.log_bytes},
+                            {"dir_size", disk.directory_bytes}});
 }
 
 }  // namespace rqlite::monitoring

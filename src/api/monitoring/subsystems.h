@@ -26,6 +26,8 @@ void add_store_status(JsonTree& tree, replica::Store& store, const DiskUsage& us
 void add_store_metrics(MetricsText& text, replica::Store& store);
 void add_disk_metrics(MetricsText& text, const DiskUsage& disk);
 void add_store_counts(CounterMaps& maps, replica::Store& store);
+// Those of `raft` and `store.files`. Blocks on the disk.
+void add_store_gauges(CounterMaps& maps, replica::Store& store);
 
 // cluster.cc. The status is `mux`, `http.cluster` and the reap timeouts in `store`.
 void add_cluster_status(JsonTree& tree, port::Cluster& cluster);
@@ -43,6 +45,7 @@ JsonTree queue_statistics(const queue::Report& report, const queue::Batcher::Lim
 JsonTree queue_status(const queue::Report& report, const queue::Batcher::Limits& limits);
 void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue);
 void add_queue_counts(CounterMaps& maps, const queue::Report& report);
+void add_queue_gauges(CounterMaps& maps, const queue::Report& report);
 
 // watch.cc
 void add_watch_metrics(MetricsText& text, const watch::Groups::Report& report);

@@ -26,7 +26,8 @@ constexpr Part kParts[] = {
      "num_execute_req num_get_node_api_req num_get_node_api_req_local "
      "num_get_node_api_req_retries num_get_node_api_resp num_hwm_update_dropped num_join_req "
      "num_load_req num_notify_req num_query_req num_remove_node_req num_request_req "
-     "num_stepdown_req"},
+     "num_stepdown_req num_promote_node_req num_demote_node_req num_unauthorized_req "
+     "num_request_too_large num_conn_short_read"},
     {"db",
      "backup_sleeps backup_step_dones backup_step_errors checkpoint_busy_errors "
      "checkpoint_duration_ms checkpoint_errors checkpoint_invariant_errors checkpoint_partial "
@@ -41,17 +42,19 @@ constexpr Part kParts[] = {
      "compact_scan_errors compact_write_duration_ms"},
     {"downloader", "download_bytes num_downloads_fail num_downloads_ok"},
     {"http",
+     "num_metrics_metadata num_metrics_samples "
      "queued_executions_failed queued_executions_leadership_lost queued_executions_no_leader "
      "queued_executions_not_leader queued_executions_num_stmts_rx queued_executions_num_stmts_tx "
      "queued_executions_ok queued_executions_retry_limited queued_executions_unknown_error"},
     {"mux", "num_connections_handled num_tls_cert_fetched num_unregistered_handlers"},
+    {"otlp", "export_errors exports"},
     {"proto",
      "num_compressed_bytes num_compressed_requests num_compression_misses num_precompressed_bytes "
      "num_requests num_uncompressed_bytes num_uncompressed_requests"},
     {"proxy",
      "remote_backups remote_executions remote_executions_failed remote_loads remote_queries "
      "remote_queries_failed remote_remove_node remote_requests remote_requests_failed "
-     "remote_stepdowns"},
+     "remote_stepdowns remote_promote_node remote_demote_node"},
     {"queue", "num_flush num_timeout objects_rx objects_tx"},
     {"snapshot",
      "auto_reap_duration_ms persist_duration_ms persist_size read_timeout_total reap_errors "
@@ -67,6 +70,7 @@ constexpr Part kParts[] = {
      "num_auto_restores_failed num_auto_restores_skipped num_auto_vacuums "
      "num_auto_vacuums_failed num_backups num_boots num_compressed_commands num_db_stats_errors "
      "num_demotes num_ignored_demotes num_ignored_promotes num_promotes "
+     "num_commands_skipped num_rejected_joins "
      "num_ignored_joins num_joins num_loads num_provider_checks num_provider_provides "
      "num_provider_provides_fail num_recoveries num_removed_before_joins num_restores "
      "num_restores_failed num_restores_start num_restores_start_skipped num_snapshot_persists "

@@ -60,11 +60,28 @@ Status Exporter::send(curl::Client& client, const CounterMaps& maps,
       export_request(endpoint.starts_with(':') ? "localhost" + endpoint : endpoint,
                      options_.uses_tls, metrics_of(maps), options_.sender, clock_.wall_now());
   request.timeout = timeout;
+  request.headers.insert(request.headers.end(), options_.headers.begin(), options_.headers.end());
   const Result<curl::Response> response = client.send(request);
   return response.ok() ? outcome_of(*response) : response.error();
 }
 
+Exporter::Report Exporter::report() const {
+  MutexLock lock(mutex_);
+  return report_;
+}
+
 void Exporter::note(const Status& outcome) {
+  {
+    MutexLock lock(mutex_);
+    if (outcome.ok()) {
+      report_.exports++;
+      report_.last_success = clock_.wall_now();
+    } else {
+      report_.errors++;
+      report_.last_error = outcome.text();
+      report_.last_error_at = clock_.wall_now();
+    }
+  }
   if (outcome.ok() != is_failing_) return;
   is_failing_ = !outcome.ok();
   if (is_failing_) {

@@ -1,12 +1,15 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "api/otlp/metrics.h"
 #include "api/otlp/protocol.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/pause.h"
 #include "common/base/status.h"
 #include "common/base/thread.h"
@@ -29,6 +32,7 @@ class Exporter {
     bool uses_tls = true;
     curl::Client::Options tls = {};  // the certificates, and whether to verify the collector
     Sender sender;
+    curl::Headers headers = {};  // for each export, such as the key of a hosted collector
     std::chrono::nanoseconds last_timeout = std::chrono::seconds(5);  // of the last export
   };
   // Returns the current counters.
@@ -45,18 +49,30 @@ class Exporter {
   // Sends what stop() has read.
   void send_last();
 
+  struct Report {
+    std::uint64_t exports = 0;  // that the collector has accepted
+    std::uint64_t errors = 0;
+    std::optional<WallTime> last_success;
+    std::string last_error;  // it stays after a success
+    WallTime last_error_at;
+  };
+  // Any thread may call this.
+  [[nodiscard]] Report report() const EXCLUDES(mutex_);
+
  private:
   void run();
   void end_thread();
   Status send(curl::Client& client, const CounterMaps& maps, std::chrono::nanoseconds timeout);
-  // Logs the outcome of an export if it differs from that of the previous one.
-  void note(const Status& outcome);
+  // Counts the outcome of an export, and logs it if it differs from that of the previous one.
+  void note(const Status& outcome) EXCLUDES(mutex_);
 
   const Options options_;
   const Source source_;
   const Clock& clock_;
   CounterMaps last_;
   bool is_failing_ = false;  // the thread's, and after its end that of send_last()
+  mutable Mutex mutex_;
+  Report report_ GUARDED_BY(mutex_);
   curl::Client client_;
   Pause pause_;
   Thread thread_;

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 #include <string_view>
@@ -67,10 +68,19 @@ std::uint64_t nanoseconds_of(WallTime time) {
       std::chrono::duration_cast<std::chrono::nanoseconds>(time.time_since_epoch()).count());
 }
 
-void add_attribute(pbf_writer& resource, const char* key, const std::string& value) {
+void add_attribute(pbf_writer& resource, const std::string& key, const std::string& value) {
   pbf_writer attribute(resource, kAttribute);
   attribute.add_string(kKey, key);
   pbf_writer(attribute, kValue).add_string(kText, value);
+}
+
+std::map<std::string, std::string> attributes_of(const Sender& sender) {
+  std::map<std::string, std::string> attributes(sender.attributes.begin(), sender.attributes.end());
+  attributes["service.name"] = "rqlite";
+  attributes["service.version"] = sender.version;
+  attributes["service.instance.id"] = sender.node_id;
+  if (!sender.database.empty()) attributes["service.namespace"] = sender.database;
+  return attributes;
 }
 
 void add_metric(pbf_writer& scope, const Metric& metric, WallTime started_at, WallTime now) {
@@ -95,9 +105,7 @@ Bytes encode(const std::vector<Metric>& metrics, const Sender& sender, WallTime 
   pbf_writer all(request, kResourceMetrics);
   {
     pbf_writer resource(all, kResource);
-    add_attribute(resource, "service.name", "rqlite");
-    add_attribute(resource, "service.version", sender.version);
-    add_attribute(resource, "service.instance.id", sender.node_id);
+    for (const auto& [key, value] : attributes_of(sender)) add_attribute(resource, key, value);
   }
   {
     pbf_writer scope(all, kScopeMetrics);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/otlp/metrics.h"
@@ -16,7 +17,10 @@ namespace rqlite::otlp {
 struct Sender {
   std::string node_id;
   std::string version;
-  WallTime started_at;  // when all counters were 0
+  WallTime started_at;        // when all counters were 0
+  std::string database = {};  // its name; empty: it has none
+  // More attributes of the resource, as names and values. The node's own take precedence.
+  std::vector<std::pair<std::string, std::string>> attributes = {};
 };
 
 // The call that sends `metrics`, as they were at `now`, to the collector at `address`, "host:port".

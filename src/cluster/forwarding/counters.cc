@@ -7,7 +7,7 @@ namespace rqlite::forwarding {
 
 RequestKind kind_of(std::string_view path) {
   using enum RequestKind;
-  static constexpr std::array<std::pair<std::string_view, RequestKind>, 7> kPaths = {{
+  static constexpr std::array<std::pair<std::string_view, RequestKind>, 9> kPaths = {{
       {"/db/execute", kExecute},
       {"/db/query", kQuery},
       {"/db/request", kRequest},
@@ -15,6 +15,8 @@ RequestKind kind_of(std::string_view path) {
       {"/db/load", kLoad},
       {"/remove", kRemoveNode},
       {"/leader", kStepdown},
+      {"/promote", kPromote},
+      {"/demote", kDemote},
   }};
   for (const auto& [begin, kind] : kPaths) {
     if (path.starts_with(begin)) return kind;

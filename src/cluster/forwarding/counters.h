@@ -17,6 +17,8 @@ enum class RequestKind : std::uint8_t {
   kLoad,
   kRemoveNode,
   kStepdown,
+  kPromote,
+  kDemote,
   kOther,
 };
 inline constexpr std::size_t kRequestKinds = static_cast<std::size_t>(RequestKind::kOther) + 1;

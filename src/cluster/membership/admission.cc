@@ -8,13 +8,14 @@
 namespace rqlite::membership {
 namespace {
 
-Admission::Answer refused(std::string why) {
-  return {Admission::Answer::Decision::kRefused, std::move(why)};
-}
-
 std::string kind_of(bool votes) { return votes ? "voter" : "non-voter"; }
 
 }  // namespace
+
+Admission::Answer Admission::refused(std::string why) {
+  counters_.rejected_joins++;
+  return {Answer::Decision::kRefused, std::move(why)};
+}
 
 std::optional<Admission::Answer> Admission::decide(JoinProbe& probe) {
   const std::optional<replica::Leader> leader = membership_log_.leader();

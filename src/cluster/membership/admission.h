@@ -49,6 +49,7 @@ class Admission {
   void forget();
 
  private:
+  Answer refused(std::string why);
   std::optional<Answer> decide_known(JoinProbe& probe, const replica::Membership::Entry& entry);
   std::optional<Answer> decide_new(JoinProbe& probe, const replica::Membership& membership);
   Answer decide_removed(const peer::NodeIdentity& who);

@@ -18,6 +18,8 @@ struct Counters {
   Count meta_requests{0};
   Count meta_answers{0};
   Count unknown_routes{0};  // requests for unknown paths
+  Count unauthorized{0};    // those that need a member, from another sender
+  Count too_large{0};       // those that any node may send, with too large a body
   forwarding::CountByKind
       received;  // client requests that they forwarded; queued batches are writes
 

@@ -38,6 +38,12 @@ void PeerPort::serve(peer::Routes routes) {
   is_serving_ = true;
 }
 
+Status PeerPort::check_sender(const net::Request& head) {
+  Status status = check_member_(head);
+  if (!status.ok()) counters_.unauthorized++;
+  return status;
+}
+
 std::optional<net::Response> PeerPort::find_route(const net::Request& head, const Route*& route) {
   const bool is_serving = is_serving_;
   route = early_.find(head.path);
@@ -53,14 +59,14 @@ std::optional<net::Response> PeerPort::find_route(const net::Request& head, cons
   }
   if (head.method != route->method) return net::Response::bare(405);
   if (route->access == peer::Routes::Access::kAnyNode) return std::nullopt;
-  const Status status = check_member_(head);
+  const Status status = check_sender(head);
   return status.ok() ? std::nullopt : std::optional(peer::failure(status));
 }
 
 void PeerPort::handle(net::Request request, std::shared_ptr<net::Reply> reply) {
   if (is_from_web_page(request)) return reply->send(no_web_pages());
   if (request.path.starts_with(peer::kForwardPath)) {
-    if (const Status status = check_member_(request); !status.ok()) {
+    if (const Status status = check_sender(request); !status.ok()) {
       return reply->send(peer::failure(status));
     }
     request.path.erase(0, peer::kForwardPath.size());
@@ -88,12 +94,13 @@ void PeerPort::admit(net::Request head, std::function<void(Admission)> then) {
     const Route* route = nullptr;
     std::optional<net::Response> refusal = find_route(head, route);
     if (!refusal && route->access == peer::Routes::Access::kAnyNode && !is_small(head)) {
+      counters_.too_large++;
       refusal =
           net::Response::text(413, "the request is too large, or does not say how large it is");
     }
     return then({std::move(refusal), nullptr});
   }
-  if (const Status status = check_member_(head); !status.ok()) {
+  if (const Status status = check_sender(head); !status.ok()) {
     return then({peer::failure(status), nullptr});
   }
   head.path.erase(0, peer::kForwardPath.size());

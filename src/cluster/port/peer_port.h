@@ -37,6 +37,8 @@ class PeerPort final : public net::Handler {
   void admit(net::Request head, std::function<void(Admission)> then) override;
 
  private:
+  // Whether a member has sent it. Counts a refusal.
+  Status check_sender(const net::Request& head);
   // Returns the refusal, or sets `route`. Not for client requests.
   std::optional<net::Response> find_route(const net::Request& head,
                                           const peer::Routes::Route*& route);

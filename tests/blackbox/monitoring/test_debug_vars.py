@@ -10,6 +10,7 @@ from node import eventually
 from pause import paused
 
 HTTP = """auth_fail auth_ok backups boot execute_stmts_rx executions leader_not_found loads
+num_metrics_metadata num_metrics_samples
 num_readyz num_status queries query_stmts_rx queued_executions queued_executions_failed
 queued_executions_leadership_lost queued_executions_no_leader queued_executions_not_leader
 queued_executions_num_stmts_rx queued_executions_num_stmts_tx queued_executions_ok
@@ -27,7 +28,8 @@ NAMES = {
     num_client_write_timeouts num_conn_rejected num_execute_req num_get_node_api_req
     num_get_node_api_req_local num_get_node_api_req_retries num_get_node_api_resp
     num_hwm_update_dropped num_join_req num_load_req num_notify_req num_query_req
-    num_remove_node_req num_request_req num_stepdown_req""",
+    num_remove_node_req num_request_req num_stepdown_req num_promote_node_req num_demote_node_req
+    num_unauthorized_req num_request_too_large num_conn_short_read""",
     "db": """backup_sleeps backup_step_dones backup_step_errors checkpoint_busy_errors
     checkpoint_duration_ms checkpoint_errors checkpoint_invariant_errors
     checkpoint_partial checkpoint_total checkpoint_wal_truncated checkpointed_moves
@@ -43,11 +45,12 @@ NAMES = {
     "memstats": """Alloc Frees HeapAlloc HeapIdle HeapInuse HeapObjects HeapReleased HeapSys LastGC
     Mallocs NextGC NumGC PauseTotalNs StackInuse StackSys Sys TotalAlloc""",
     "mux": """num_connections_handled num_tls_cert_fetched num_unregistered_handlers""",
+    "otlp": """export_errors exports""",
     "proto": """num_compressed_bytes num_compressed_requests num_compression_misses
     num_precompressed_bytes num_requests num_uncompressed_bytes num_uncompressed_requests""",
     "proxy": """remote_backups remote_executions remote_executions_failed remote_loads remote_queries
     remote_queries_failed remote_remove_node remote_requests remote_requests_failed
-    remote_stepdowns""",
+    remote_stepdowns remote_promote_node remote_demote_node""",
     "queue": """num_flush num_timeout objects_rx objects_tx""",
     "snapshot": """auto_reap_duration_ms persist_duration_ms persist_size read_timeout_total reap_errors
     reap_execute_duration_ms reap_plan_recovered reap_snapshots reap_total reap_wals
@@ -61,7 +64,7 @@ NAMES = {
     num_auto_restores num_auto_restores_failed num_auto_restores_skipped num_auto_vacuums
     num_auto_vacuums_failed num_backups num_boots num_compressed_commands
     num_db_stats_errors num_demotes num_ignored_demotes num_ignored_joins num_ignored_promotes
-    num_joins num_loads num_promotes num_provider_checks
+    num_commands_skipped num_rejected_joins num_joins num_loads num_promotes num_provider_checks
     num_provider_provides num_provider_provides_fail num_recoveries
     num_removed_before_joins num_restores num_restores_failed num_restores_start
     num_restores_start_skipped num_snapshot_persists num_snapshot_persists_failed
@@ -73,7 +76,7 @@ NAMES = {
     "uploader": """last_upload_bytes num_sum_get_fail num_uploads_fail num_uploads_ok num_uploads_skipped
     num_uploads_skipped_id total_upload_bytes""",
 }
-MAPS = """cdc.service cluster cmdline db db.wal downloader http memstats mux proto proxy queue
+MAPS = """cdc.service cluster cmdline db db.wal downloader http memstats mux otlp proto proxy queue
 snapshot snapshot.plan sql.processor store uploader""".split()
 
 

@@ -8,6 +8,8 @@ import pytest
 from certificates import Authority
 from go_module import ROOT, GoModule
 from node import HOST, eventually, free_ports, is_free
+from settings_check import check
+from storages import in_environment
 
 MODULE = GoModule(ROOT / "tests/unit/otlp/go", "otlp")
 
@@ -78,17 +80,19 @@ def test_a_collector_receives_all_counters(start_collector, start_node):
     assert sender == {"service.name": "rqlite", "service.version": version,
                       "service.instance.id": "one"}
     parts = node.client.send("GET", "/debug/vars").json
-    assert set(metrics) == {f"rqlite.{part}.{key}" for part, counters in parts.items()
-                            if part not in ("cmdline", "memstats") for key in counters}
+    gauges = ("rqlite.raft.", "rqlite.store.files.", "rqlite.queue.state.")
+    assert {name for name in metrics if not name.startswith(gauges)} == {
+        f"rqlite.{part}.{key}" for part, counters in parts.items()
+        if part not in ("cmdline", "memstats") for key in counters}
     executions = metrics["rqlite.http.executions"]["sum"]
     assert executions["isMonotonic"] and executions["aggregationTemporality"] == 2
     [point] = executions["dataPoints"]
     assert 0 < int(point["startTimeUnixNano"]) < int(point["timeUnixNano"])
     opening = metrics["rqlite.db.open_duration_ms"]
     assert opening["unit"] == "ms" and value(opening) > 0 and "gauge" in opening
-    assert node.client.status("otlp_metrics") == {
+    assert node.client.status("otlp_metrics").items() >= {
         "endpoint": collector.endpoint, "insecure": True, "interval": "50ms", "no_verify": False,
-        "running": True}
+        "running": True, "export_errors": 0}.items()
 
 
 @pytest.mark.quick
@@ -134,3 +138,25 @@ def test_log_has_reason_for_refusal_by_collector(start_collector, start_node):
     node = start_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure",
                       "-otlp-metrics-interval", "50ms")
     eventually(lambda: "it responded with gRPC status 14: no free space" in node.log())
+
+
+@pytest.mark.heavy
+def test_standard_variables_and_gauges_reach_the_collector(start_collector, make_node):
+    collector = start_collector()
+    node = make_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure", "-otlp-metrics-interval", "50ms",
+                     "-database", "shop")
+    in_environment(node, OTEL_RESOURCE_ATTRIBUTES="zone = a%20b, service.name=other",
+                   OTEL_EXPORTER_OTLP_HEADERS="x-key=secret").start()
+    eventually(lambda: node.client.status("otlp_metrics.exports") >= 2)
+    sender, metrics = collector.exports()[-1]
+    assert (sender["zone"], sender["service.name"], sender["service.namespace"]) == ("a b", "rqlite", "shop")
+    for name in "raft.commit_index", "store.files.database_size", "queue.state.depth":
+        assert "gauge" in metrics[f"rqlite.{name}"]
+    collector.stop()
+    eventually(lambda: node.client.status("otlp_metrics.export_errors"))
+    assert {"last_success", "last_error", "last_error_time"} <= set(node.client.status("otlp_metrics"))
+
+
+def test_malformed_variable_is_named_but_not_quoted():
+    [error] = check("-otlp-endpoint", "collector:4317", OTEL_EXPORTER_OTLP_HEADERS="secret")
+    assert "OTEL_EXPORTER_OTLP_HEADERS" in error and "secret" not in error

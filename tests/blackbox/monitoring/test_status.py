@@ -144,7 +144,7 @@ KEYS = {
         NoSnapshotRestoreOnStart ShutdownOnRemove SnapshotInterval SnapshotThreshold""",
     "store.snapshot_store": "dir dir_size snapshots",
     "store.sqlite3": """compile_options conn_pool_stats db_size db_size_friendly extensions
-        last_modified mem_stats path pragmas size version wal_size""",
+        last_modified mem_stats path pragmas size version wal_size wal_size_friendly""",
     "store.sqlite3.conn_pool_stats.ro": "idle in_use max_open_connections open_connections",
     "": "build cluster extensions history http mux network node os runtime store transactions",
 }

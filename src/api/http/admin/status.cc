@@ -213,6 +213,8 @@ void metrics(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
   });
 }
 
+namespace {
+
 monitoring::CounterMaps counter_maps(LocalNode& node) {
   monitoring::CounterMaps maps = monitoring::counters_at_zero();
   monitoring::put(maps["http"], node.counters().read());
@@ -221,6 +223,15 @@ monitoring::CounterMaps counter_maps(LocalNode& node) {
   if (node.store() != nullptr) monitoring::add_store_counts(maps, *node.store());
   if (node.shown_cluster() != nullptr) monitoring::add_cluster_counts(maps, *node.shown_cluster());
   node.options().components.add_to(maps);
+  return maps;
+}
+
+}  // namespace
+
+monitoring::CounterMaps counters_and_gauges(LocalNode& node) {
+  monitoring::CounterMaps maps = counter_maps(node);
+  if (node.queue() != nullptr) monitoring::add_queue_gauges(maps, node.queue()->report());
+  if (node.store() != nullptr) monitoring::add_store_gauges(maps, *node.store());
   return maps;
 }
 

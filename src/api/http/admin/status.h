@@ -18,7 +18,8 @@ Bytes metrics_text(LocalNode& node);
 
 // GET /debug/vars: the counters of all subsystems, and the values of the process.
 void debug_vars(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
-monitoring::CounterMaps counter_maps(LocalNode& node);
+// The counters, and the state of Raft, of the files and of the queue. Blocks on the disk.
+monitoring::CounterMaps counters_and_gauges(LocalNode& node);
 
 // GET /debug/pprof: the server does not profile itself; use `perf` or a similar tool.
 void profile(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply);
