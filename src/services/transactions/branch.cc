@@ -306,6 +306,7 @@ execution::StatementRunner Branch::new_runner(execution::SlowestStatements::Atte
           clock_,
           {.slow_log = options_.slow_log,
            .branch_rows_bytes_max = options_.rows_bytes_max,
+           .level = writer_->level(),
            .attempts = attempts}};
 }
 

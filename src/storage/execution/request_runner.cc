@@ -376,8 +376,7 @@ StatementRunner RequestRunner::new_runner(const Run& run, StatementRunner::Betwe
       .skips_copies = run.rules.skips_copies,
       .hides_times = purpose_ == Purpose::kHistory,
       .completes_vacuums = command::completes_vacuums(writer_.level()),
-      .reports_only_own_changes = command::reports_only_own_changes(writer_.level()),
-      .names_exhausted_ids = command::names_exhausted_ids(writer_.level()),
+      .level = writer_.level(),
       .attempts = counts ? &attempts_ : &uncounted_};
   return {writer_.connection(), writer_.cache(), writer_.clock(), options, std::move(between)};
 }

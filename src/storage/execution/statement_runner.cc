@@ -445,12 +445,12 @@ Error StatementRunner::run_one(Statement& statement, sql::Keyword keyword, Binde
       options_.schema_log->note(statement.sql(), *version);
   }
   if (!error.ok()) {
-    if (options_.names_exhausted_ids) name_exhausted_ids(connection_, error);
+    if (command::names_exhausted_ids(options_.level)) name_exhausted_ids(connection_, error);
     return error;
   }
   // Not total_changes(), which also moves whenever a full-text index writes out its buffer.
   has_changed_rows_ = has_changed_rows_ || (connection_.changes() > 0 && changes_rows());
-  const bool has_changes = has_changed_rows_ || !options_.reports_only_own_changes;
+  const bool has_changes = has_changed_rows_ || !command::reports_only_own_changes(options_.level);
   if (is_exact ? changes_rows() : !returning && has_changes) {
     result.last_insert_id = connection_.last_insert_rowid();
     result.rows_affected = connection_.changes();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "common/sql/shape.h"
+#include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/command/result.h"
 #include "storage/execution/binder.h"
@@ -46,8 +48,8 @@ class StatementRunner {
     bool skips_copies = false;       // VACUUM INTO does nothing
     bool hides_times = false;        // from the log and the list of slow statements
     bool completes_vacuums = false;  // otherwise PRAGMA incremental_vacuum frees only one page
-    bool reports_only_own_changes = false;  // level.h documents these two
-    bool names_exhausted_ids = false;
+    // Decides the form of results. A branch and the members that replay it must have the same.
+    std::uint32_t level = command::kFirstLevel;
     SlowestStatements::Attempts* attempts = nullptr;  // null: slow runs count at once
   };
 
