@@ -56,14 +56,15 @@ def stands_for(shown, value, declared):
 def of_libsql(cell):
     if cell["type"] == "blob":
         return base64.b64decode(cell["base64"] + "==")
-    return {"null": lambda _: None, "integer": int, "float": float, "text": str}[cell["type"]](cell.get("value"))
+    convert = {"null": lambda _: None, "integer": int, "float": float, "text": str}[cell["type"]]
+    return convert(cell.get("value"))
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_values_survive_every_route_and_a_dump(start_pair, seed):
-    leader, follower = (node.client for node in start_pair())
+def test_values_survive_every_route_and_a_dump(trio, seed):
+    leader, follower = (node.client for node in trio[:2])
     chance = random.Random(seed)
-    leader.must("DROP TABLE IF EXISTS t",
+    leader.must("DROP TABLE t",
                 f"CREATE TABLE t({', '.join(f'c{i} {kind}' for i, kind in enumerate(TYPES))})",
                 *(f"INSERT INTO t VALUES({', '.join([each] * len(TYPES))})"
                   for each in ODD + [literal(chance) for _ in range(150)]))

@@ -25,13 +25,8 @@ def test_text_reports_the_rows_of_its_own_statements(client):
         {}, {"last_insert_id": 3, "rows_affected": 3}, {}, {}]
 
 
-def test_results_of_level_8_stay_as_they_were(start_node):
-    client = start_node("-cluster-level-max", "8").client
-    client.must(*SCHEMA, OTHERS_ROWS)
-    assert client.execute([UNCHANGING[0]]).results == [{"last_insert_id": 3}]
-
-
-def test_last_value_of_autoincrement_is_no_full_disk(client):
-    client.must("CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT)", f"INSERT INTO t VALUES({2**63 - 1})")
-    assert client.execute(["INSERT INTO t DEFAULT VALUES"]).results == [
-        {"error": "AUTOINCREMENT rowid exhausted"}]
+def test_transaction_gets_the_same_results_when_it_is_replayed(client):
+    client.must(*SCHEMA)
+    begun = client.send("POST", "/db/transaction", [OTHERS_ROWS, *UNCHANGING[:3]])
+    assert begun.results[1:] == [{}] * 3
+    assert client.send("POST", f"/db/transaction/{begun.json['transaction']}/commit", []).status == 200

@@ -97,8 +97,7 @@ def test_repeated_statement_is_executed_each_time(client):
     client.must(BAYS)
     insert = "INSERT INTO bays(tag) VALUES('a')"
     assert [result["last_insert_id"] for result in client.must(*[insert] * 3)] == [1, 2, 3]
-    assert client.execute(["SELECT 1", "SELECT 1", ["SELECT 1"]]).results == [
-        {"last_insert_id": 3, "rows_affected": 1}] * 3
+    assert client.execute(["SELECT 1", "SELECT 1", ["SELECT 1"]]).results == [{}] * 3
     assert len(client.query(["SELECT 1", "SELECT 1"]).results) == 2
 
 
@@ -137,10 +136,9 @@ def test_transaction_without_error_is_committed(client):
     assert client.column("SELECT id FROM bays") == [1, 2]
 
 
-def test_drop_table_returns_previous_counts(client):
+def test_drop_table_returns_no_counts(client):
     make_crew(client, "mira")
-    assert client.execute(["DROP TABLE crew"]).text == (
-        '{"results":[{"last_insert_id":1,"rows_affected":1}]}')
+    assert client.execute(["DROP TABLE crew"]).text == '{"results":[{}]}'
 
 
 def test_parameter_value_is_not_parsed_as_sql(client):

@@ -18,10 +18,11 @@ num_client_force_new_conn num_client_load_retries num_client_query_retries
 num_client_read_timeouts num_client_request_retries num_client_retries num_client_write_timeouts
 num_conn_rejected num_execute_req num_get_node_api_req num_get_node_api_req_local
 num_get_node_api_req_retries num_get_node_api_resp num_hwm_update_dropped num_join_req num_load_req
-num_notify_req num_query_req num_remove_node_req num_request_req num_stepdown_req""".split()
+num_notify_req num_query_req num_remove_node_req num_request_req num_stepdown_req num_promote_node_req
+num_demote_node_req num_unauthorized_req num_request_too_large num_conn_short_read""".split()
 PROXY = """remote_backups remote_executions remote_executions_failed remote_loads remote_queries
 remote_queries_failed remote_remove_node remote_requests remote_requests_failed
-remote_stepdowns""".split()
+remote_stepdowns remote_promote_node remote_demote_node""".split()
 MUX = "num_connections_handled num_tls_cert_fetched num_unregistered_handlers".split()
 
 

@@ -115,7 +115,7 @@ def test_all_variables_exist_from_start_in_documented_format(start_node):
     assert re.fullmatch(r'\{"auth_fail": 0(, "[a-z_]+": \d+)+\}', line)
     assert list(json.loads(line)) == HTTP
     for name, keys in NAMES.items():
-        assert list(reply.json[name]) == keys.split(), name
+        assert list(reply.json[name]) == sorted(keys.split()), name
     http = reply.json["http"]
     # What the node was asked until it was ready, and this.
     assert {key for key, count in http.items() if count} <= {"auth_ok", "num_readyz"}

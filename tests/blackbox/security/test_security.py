@@ -295,7 +295,7 @@ def test_invalid_body_returns_client_error(open_node):
     taken = []
     for route in ROUTES:
         if route.method not in ("POST", "DELETE") or route.path.startswith(
-                ("/snapshot", "/reap", "/scrub", "/slow-query")):
+                ("/snapshot", "/reap", "/scrub", "/slow-query", "/db/optimize")):
             continue
         for body in BODIES:
             if (route.path, body) == ("/db/history", b""):

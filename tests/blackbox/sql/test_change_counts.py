@@ -13,32 +13,6 @@ def node(emptied):
 def test_update_returns_previous_last_insert_id(client):
     make_crew(client, "mira", "odo")
     assert client.must("UPDATE crew SET rank=1") == [{"last_insert_id": 2, "rows_affected": 2}]
-    assert client.must("UPDATE crew SET rank=1 WHERE id=99") == [{"last_insert_id": 2}]
-
-
-def test_statements_without_changes_return_previous_counts(client):
-    make_crew(client, "mira")
-    stale = {"last_insert_id": 1, "rows_affected": 1}
-    assert client.must("SELECT * FROM crew", "CREATE TABLE t(n)", "PRAGMA user_version",
-                       "EXPLAIN SELECT 1") == [stale] * 4
-
-
-def test_failed_insert_resets_rows_affected(client):
-    client.must(BAYS, "INSERT INTO bays VALUES(1, 'a')")
-    client.execute(["INSERT INTO bays VALUES(1, 'a')"])
-    assert client.must("CREATE TABLE t(n)") == [{"last_insert_id": 1}]
-
-
-def test_empty_transaction_after_failed_insert_returns_previous_last_insert_id(client):
-    client.must(BAYS, "INSERT INTO bays VALUES(1, 'a')")
-    client.execute(["INSERT INTO bays VALUES(1, 'a')"])
-    assert client.execute(["BEGIN TRANSACTION; COMMIT;"]).text == (
-        '{"results":[{"last_insert_id":1}]}')
-
-
-def test_ignored_insert_keeps_last_insert_id(client):
-    client.must(BAYS, "INSERT INTO bays VALUES(7, 'a')")
-    assert client.must("INSERT OR IGNORE INTO bays VALUES(7, 'b')") == [{"last_insert_id": 7}]
 
 
 def test_multi_row_insert_counts_all_rows(client):
@@ -47,8 +21,8 @@ def test_multi_row_insert_counts_all_rows(client):
         {"last_insert_id": 3, "rows_affected": 3}]
 
 
-# On a fresh connection, what each statement answers: the rowid of the last insert, and how many
-# rows the last change counted. None: it fails.
+# On a fresh connection, what each statement answers at level 8: the rowid of the last insert, and how
+# many rows the last change counted. None: it fails. From level 9 on, only a change of rows has them.
 HISTORIES = {
     "no past": [
         ("SELECT 1", 0, 0), ("PRAGMA user_version", 0, 0), ("BEGIN; COMMIT", 0, 0)],
@@ -93,6 +67,27 @@ HISTORIES = {
 }
 
 
+def check_counts(history, results, counts_of):
+    for (sql, rowid, changes), each in zip(HISTORIES[history], results, strict=True):
+        if rowid is None:
+            assert list(each) == ["error"], sql
+        else:
+            counts = zip(("last_insert_id", "rows_affected"), counts_of(sql, rowid, changes))
+            assert list(each.items()) == [pair for pair in counts if pair[1] != 0], sql
+
+
+def own_counts(sql, rowid, changes):
+    return (rowid, changes) if changes and sql.startswith(("INSERT", "REPLACE", "UPDATE")) else (0, 0)
+
+
+@pytest.mark.parametrize("history", HISTORIES)
+def test_counts_at_level_8_stay_as_they_were(start_node, history):
+    client = start_node("-cluster-level-max", "8").client
+    client.must(BAYS)
+    results = client.execute([sql for sql, _, _ in HISTORIES[history]]).results
+    check_counts(history, results, lambda _, *counts: counts)
+
+
 @pytest.mark.parametrize("apart", [False, True])
 @pytest.mark.parametrize("history", HISTORIES)
 def test_counts_of_each_statement(client, history, apart):
@@ -100,17 +95,13 @@ def test_counts_of_each_statement(client, history, apart):
     texts = [sql for sql, _, _ in HISTORIES[history]]
     results = ([client.execute([sql]).results[0] for sql in texts] if apart
                else client.execute(texts).results)
-    for (sql, rowid, changes), each in zip(HISTORIES[history], results, strict=True):
-        if rowid is None:
-            assert list(each) == ["error"], sql
-        else:
-            counts = [("last_insert_id", rowid), ("rows_affected", changes)]
-            assert list(each.items()) == [pair for pair in counts if pair[1] != 0], sql
+    check_counts(history, results, own_counts)
 
 
 def test_load_resets_counts(client):
     client.must(BAYS, "INSERT INTO bays VALUES(3, 'a')")
     whole = client.send("GET", "/db/backup").body
-    assert client.must("SELECT 1") == [{"last_insert_id": 3, "rows_affected": 1}]
+    change = "UPDATE bays SET tag = 'b'"
+    assert client.must(change) == [{"last_insert_id": 3, "rows_affected": 1}]
     assert client.send("POST", "/db/load", whole).text == '{"results":[]}'
-    assert client.must("SELECT 1") == [{}]
+    assert client.must(change) == [{"rows_affected": 1}]

@@ -14,7 +14,7 @@ def script(start_node, home):
     node.client.must("CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
     (home / "copy").write_text("it exists")
     yield node, [f"VACUUM INTO '{home}/copy';", "DELETE FROM t;"]
-    assert node.rows() == 1
+    assert node.client.value("SELECT count(*) FROM t") == 1
 
 
 @pytest.mark.parametrize("flag", ["bail", "atomic"])

@@ -225,7 +225,7 @@ def test_script_changes_nothing_after_a_lost_copy(node, shell, first):
 @pytest.mark.parametrize("first", [[".echo on"], ["BEGIN", "DROP TABLE nil", "COMMIT"],
                                    ["BEGIN", "DELETE FROM parent", "DROP TABLE nil", "ROLLBACK"]])
 def test_script_goes_on_if_sqlite_would_have_the_same_tables(node, shell, first):
-    assert shell.run(lines([*first, "DELETE FROM child"])).returncode == 0
+    assert b"stops here" not in shell.run(lines([*first, "DELETE FROM child"])).stdout
     assert children(node) == 0
 
 
@@ -338,7 +338,7 @@ def test_script_goes_on_once_its_large_temporary_table_is_dropped(node, shell, l
     node.client.must(LARGE)
     before = children(node)
     done = shell.run(f"{'; '.join(THROUGH_COPY)} WHERE p IS NULL; DROP TABLE k;\n" + lines([later]))
-    assert done.returncode == 0 and children(node) == before - 2
+    assert b"stops here" not in done.stdout and children(node) == before - 2
 
 
 def test_statement_that_is_held_back_starts_from_the_same_session(node, shell):
@@ -524,7 +524,7 @@ def test_only_a_program_that_reads_results_goes_on_after_a_pause(node, tmp_path,
         seen = seen + shell.stdout.read1() if reads_results else eventually(file.read_bytes)
         assert shell.poll() is None
     shell.communicate(b"DELETE FROM child;\n", timeout=10)
-    assert (shell.returncode, children(node)) == (0 if reads_results else 1, left)
+    assert (shell.returncode, children(node)) == (1, left)
 
 
 def test_refused_pragma_fails_alone(node, shell):
@@ -629,13 +629,13 @@ def test_child_that_is_dropped_unread_needs_no_protection(node, shell, statement
     assert (shell.run(lines(statements), "--bail").returncode, children(node)) == (0, 1)
 
 
-@pytest.mark.parametrize("second, status", [
-    ("SELECT id, 'a' FROM parent", 0), ("SELECT id, 'a' FROM parent WHERE id = 1", 1),
-    ("SELECT id + 1, 'a' FROM parent", 1), ("VALUES(1, 'a'), (2, 'a'), (3, 'a')", 1),
+@pytest.mark.parametrize("second, stops", [
+    ("SELECT id, 'a' FROM parent", False), ("SELECT id, 'a' FROM parent WHERE id = 1", True),
+    ("SELECT id + 1, 'a' FROM parent", True), ("VALUES(1, 'a'), (2, 'a'), (3, 'a')", True),
 ])
-def test_only_a_whole_copy_makes_up_for_a_failed_one(node, shell, second, status):
+def test_only_a_whole_copy_makes_up_for_a_failed_one(node, shell, second, stops):
     done = shell.run(lines([REBUILD[0], *FAILING_COPY, f"INSERT INTO new {second}", *REBUILD[4:6]]))
-    assert (done.returncode, node.client.rows("SELECT id FROM parent")) == (status, [[1], [2]])
+    assert (b"stops here" in done.stdout, node.client.rows("SELECT id FROM parent")) == (stops, [[1], [2]])
 
 
 def test_string_keeps_its_crlf(node, shell):

@@ -98,7 +98,7 @@ def test_savepoints_work_within_request(client):
                 "INSERT INTO bays VALUES(2, 'b')", "ROLLBACK TO b", "RELEASE b", "RELEASE a")
     assert client.column("SELECT id FROM bays") == [1]
     assert client.execute(["SAVEPOINT a", "INSERT INTO bays VALUES(3, 'c')", "RELEASE a"],
-                          "transaction").results[-1] == {"last_insert_id": 3, "rows_affected": 1}
+                          "transaction").results[1] == {"last_insert_id": 3, "rows_affected": 1}
     assert "left a transaction open" in client.execute(["SAVEPOINT a"]).json["error"]
     assert client.column("SELECT id FROM bays") == [1, 3]
 
@@ -182,7 +182,7 @@ def test_autoincrement_fails_after_largest_rowid(client):
     client.must("CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT)",
                 f"INSERT INTO t VALUES({MAX_ROWID})")
     assert client.execute(["INSERT INTO t DEFAULT VALUES"]).results == [
-        {"error": "database or disk is full"}]
+        {"error": "AUTOINCREMENT rowid exhausted"}]
     client.must("CREATE TABLE after(n)")
 
 

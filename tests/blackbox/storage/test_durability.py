@@ -135,7 +135,7 @@ def test_change_counts_survive_restart(start_node):
     for stop in (node.kill, node.stop):
         stop()
         node.start()
-        assert node.client.must("CREATE TABLE IF NOT EXISTS t(id)") == [
+        assert node.client.must("UPDATE t SET id = id WHERE changes() = 2") == [
             {"last_insert_id": 42, "rows_affected": 2}]
 
 

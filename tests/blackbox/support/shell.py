@@ -49,7 +49,8 @@ class Script:
         """What the shell writes for these lines, without greeting and prompts."""
         done = self.run("".join(line + "\n" for line in lines))
         unexpected = re.sub(rb"(?m)^(/.*, line \d+|note): .*\n", b"", done.stderr)  # about files
-        assert (done.returncode, unexpected) == (0, b""), done.stderr
+        has_failed = re.search(rb"ERR! |Error: |rows? failed", done.stdout) or b", line " in done.stderr
+        assert (done.returncode, unexpected) == (int(bool(has_failed)), b""), done
         text = done.stdout.decode()
         assert text.startswith(self.welcome) and text.endswith(self.prompt + "bye~\n"), text
         return text.removeprefix(self.welcome).removesuffix("bye~\n").replace(self.prompt, "")

@@ -2,7 +2,6 @@
 
 import gzip
 import json
-import re
 import signal
 import subprocess
 import zipfile
@@ -31,7 +30,8 @@ def imported(script, tmp_path, content, arguments="FILE new"):
 def test_import_reads_common_csv_variants(script, tmp_path, content, encoding):
     if "\ufeff" in content and encoding != "utf-8":
         content = content[1:]
-    said = imported(script, tmp_path, content.encode(encoding))
+    option = "--encoding cp1252 " if encoding == "cp1252" else ""
+    said = imported(script, tmp_path, content.encode(encoding), option + "FILE new")
     assert said.endswith("1 row imported into new\n")
     assert ("the encoding is" in said) == (encoding != "utf-8")
     assert script.node.client.rows("SELECT id, name, note FROM new") == [["007", "Zürich", 'a, "b"\nc']]
@@ -112,22 +112,20 @@ def test_inferred_types_do_not_explain_columns_of_words(script, tmp_path):
 
 def test_import_into_existing_table_reports_bad_rows(script, tmp_path):
     assert imported(script, tmp_path, "3,a\n4,b,c\n5\n1,x\n", "FILE foo") == (
-        "FILE:2: expected 2 columns but found 3 - extras ignored\n"
+        "FILE:2: expected 2 columns but found 3 - the row is not stored\n"
         "FILE:3: expected 2 columns but found 1 - filling the rest with NULL\n"
         "FILE:4: INSERT failed: UNIQUE constraint failed: foo.id\n"
-        "3 rows imported into foo, 1 row failed\n")
+        "2 rows imported into foo, 2 rows failed\n")
     assert imported(script, tmp_path, "name,id\nz,9\n", "FILE foo") == (
         "FILE: row 1 is the header\n1 row imported into foo\n")
     assert script.node.client.rows("SELECT * FROM foo WHERE id > 2") == [
-        [3, "a"], [4, "b"], [5, None], [9, "z"]]
+        [3, "a"], [5, None], [9, "z"]]
 
 
 def test_import_refuses_malformed_file(script, tmp_path):
     assert imported(script, tmp_path, 'a,b\n1,"2\n') == (
         "ERR! FILE: line 2: the quote that opens a field here is never closed\n")
-    assert imported(script, tmp_path, "é\n".encode() + b"\xe9\n") == (
-        "ERR! FILE: line 2: the byte 0xe9 is not UTF-8, but other characters are; save the file in "
-        "one encoding\n")
+    assert "line 2 is not UTF-8" in imported(script, tmp_path, "é\n".encode() + b"\xe9\n")
     assert script(".import none new", ".import x") == (
         "ERR! open none: no such file or directory\nERR! please specify a file to import and a table\n")
     assert json.loads(script(".mode json", ".tables")) == [{"name": "foo"}]
@@ -200,11 +198,11 @@ def test_import_reads_csv_output_of_shell(script, tmp_path):
 
 
 @pytest.mark.parametrize("encoding, word", [("cp1250", "Łódź"), ("cp1251", "Москва"), ("cp932", "東京都")])
-def test_import_asks_for_ambiguous_encoding(script, tmp_path, encoding, word):
+def test_import_asks_for_an_old_encoding(script, tmp_path, encoding, word):
     content = f"id,name\n1,{word}\n".encode(encoding)
     said = imported(script, tmp_path, content)
-    assert said.startswith("ERR! FILE: line 2: the byte 0x")
-    option = re.search(f'(--encoding [^ ]+) for "{word}"', said)[1]
+    assert said.startswith("ERR! FILE: line 2 is not UTF-8. Name the file's encoding, as in --encoding")
+    option = f"--encoding {encoding}"
     assert imported(script, tmp_path, content, f"{option} FILE new").endswith("1 row imported into new\n")
     assert script.node.client.rows("SELECT name FROM new") == [[word]]
 

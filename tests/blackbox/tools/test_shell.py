@@ -28,9 +28,9 @@ def test_usage_and_version_go_to_stdout():
     (["-p", "70000"], "value overflow"),
     (["-t", "xx"], 'time: invalid duration "xx"'),
 ])
-def test_invalid_option_prints_error_and_exits_0(arguments, error):
+def test_invalid_option_prints_error_and_exits_1(arguments, error):
     done = run(*arguments)
-    assert (done.returncode, done.stdout, done.stderr.decode()) == (0, b"", f"ERR! {error}\n")
+    assert (done.returncode, done.stdout, done.stderr.decode()) == (1, b"", f"ERR! {error}\n")
 
 
 def test_script_statements_can_span_lines(script, tmp_path):
@@ -51,7 +51,7 @@ def test_results_are_written_immediately_to_pipe(script):
     shell = subprocess.Popen([RQLITE, "-p", str(script.node.port)], env=environment(script.home),
                              stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     for statement, result in [("SELECT name FROM foo WHERE id = 1", b"fiona"),
-                              ("DELETE FROM foo", b"2 rows")]:
+                              ("DELETE FROM foo;", b"2 rows")]:
         shell.stdin.write(statement.encode() + b"\n")
         shell.stdin.flush()
         while result not in (line := shell.stdout.readline()):
@@ -70,7 +70,7 @@ def test_rqlite_host_variable_selects_node(script):
 def test_unreachable_node_is_reported_in_one_line(tmp_path):
     port, = free_ports(1)
     done = run("-p", port, home=tmp_path)
-    assert (done.returncode, done.stdout) == (0, b"ERR! no host available to perform the request\n")
+    assert (done.returncode, done.stdout) == (1, b"ERR! no host available to perform the request\n")
     assert re.fullmatch(
         rf"\[client\] [\d/]+ [\d:]+ host '127.0.0.1:{port}' is unavailable, retrying with the next "
         r"available host: .*refused.*\n\[client\] [\d/]+ [\d:]+ none of the available hosts are responsive\n",

@@ -45,7 +45,7 @@ def test_pipe_gets_each_result_at_once_until_it_closes(script, start_shell):
     assert next_line(shell) == "0"
     shell.stdout.close()
     script.node.client.must("INSERT INTO foo VALUES(1)")
-    assert shell.wait(30) == 0
+    assert shell.wait(30) == 1  # for the error in between
 
 
 def test_file_gets_each_result_at_once(script, start_shell, tmp_path):

@@ -83,12 +83,12 @@ def test_configuration_file_has_all_settings(start_node, receiver, tmp_path):
     path = config(tmp_path, endpoint=receiver.url, service_id="prod-eu", row_ids_only=True,
                   table_filter="(?i)^CREW", max_batch_size=2, transmit_retry_policy="LinearRetryPolicy")
     node = start_node("-cdc-config", path)
-    receiver.statuses = [404, 500, 204, 201]
+    receiver.statuses = [404, 500, 502, 204]
     node.client.must("CREATE TABLE crew(name)", "CREATE TABLE other(name)")
     for _ in range(3):
         node.client.must("INSERT INTO other VALUES('x')", "INSERT INTO crew VALUES('x')")
     entries = receiver.wait_for(3)
-    assert [status for status, *_ in receiver.requests][:4] == [404, 500, 204, 201]
+    assert [status for status, *_ in receiver.requests][:4] == [404, 500, 502, 204]
     assert all(json.loads(body)["service_id"] == "prod-eu" for *_, body in receiver.requests)
     assert [entry["events"] for entry in entries] == [
         [{"op": "INSERT", "table": "crew", "new_row_id": n}] for n in (1, 2, 3)]
