@@ -13,7 +13,6 @@
 #include "common/base/text.h"
 #include "common/base/worker.h"
 #include "common/sql/scanner.h"
-#include "storage/command/result.h"
 #include "tools/csv/input_file.h"
 #include "tools/csv/number_text.h"
 #include "tools/output/sql_literal.h"
@@ -21,6 +20,10 @@
 
 namespace rqlite::shell {
 namespace {
+
+// What the server says to a request whose idempotency key it knows.
+constexpr std::string_view kResultsNotKept = "executed before; its results were too large to keep";
+constexpr int kKeyUsedOtherwise = 422;
 
 constexpr std::size_t kRowsPerRequest = 4000;
 constexpr std::size_t kBytesPerRequest = 1 << 20;
@@ -286,6 +289,11 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
             fmt::format("{}; it is not known whether the rows of lines {} to {} are stored",
                         response.error().text(), lines.front(), lines.back())};
   }
+  if (response->status == kKeyUsedOtherwise && !uncertain_key_.empty()) {
+    return invalid(
+        "the request with this --key has run, but was a different one. Restore the file, and the "
+        "PRAGMAs that came before the first import. Without --key, rows would be stored twice");
+  }
   // A repetition would get this answer again, even if it is an error.
   if (response->status / 100 == 4 || response->header("Idempotency-Replayed"))
     uncertain_key_.clear();
@@ -297,7 +305,7 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
     const Result<output::SqlResponse> parsed =
         output::SqlResponse::parse(std::move(response->body));
     if (!parsed.ok()) return parsed.error();
-    if (!parsed->error.empty() && parsed->error != command::kResultsNotKept) {
+    if (!parsed->error.empty() && parsed->error != kResultsNotKept) {
       return {Code::kFailed, parsed->error};
     }
     uncertain_key_.clear();
