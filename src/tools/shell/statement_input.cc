@@ -121,7 +121,8 @@ Result<std::size_t> ScriptReader::lines_that_continue(const Grammar& statement,
                                                       bool& is_ambiguous) {
   const bool is_inside = statement.is_inside();
   // A slow writer's WHERE may still come.
-  const bool is_piped_write = !is_typed_ && (statement.changes_rows() || statement.copies_rows());
+  const bool is_piped_write =
+      !is_typed_ && (statement.changes_rows() || statement.inserts_selectively());
   const bool may_end =
       !is_inside && !is_piped_write && (statement.is_broken() || statement.is_complete());
   const bool needs_person = is_typed_ && statement.changes_rows();

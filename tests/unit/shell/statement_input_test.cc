@@ -150,6 +150,22 @@ TEST(ScriptReaderTest, APauseEndsOnlyACompleteStatement) {
   EXPECT_THAT(waits, ElementsAre(1000, 0)) << "the other program waits for each result";
 }
 
+TEST(ScriptReaderTest, APauseEndsNoWriteThatAConditionMayLimit) {
+  for (const std::string write :
+       {"DELETE FROM t", "UPDATE t SET v = 1", "INSERT INTO t SELECT * FROM u",
+        "INSERT INTO t VALUES(1) ON CONFLICT DO UPDATE SET v = 1"}) {
+    std::deque<std::string> lines{write + "\n", "WHERE v = 2\n", ""};
+    ScriptReader reader(
+        [&lines](char* to, std::size_t size) -> Result<std::size_t> {
+          const std::size_t got = lines.front().copy(to, size);
+          if (got > 0) lines.pop_front();
+          return got;
+        },
+        [](std::chrono::milliseconds) { return false; });
+    EXPECT_EQ(reader.next()->value_or(ScriptReader::Piece()).text, write + "\nWHERE v = 2");
+  }
+}
+
 TEST(TypedStatementTest, AWholeLineIsSentAtOnce) {
   TypedStatement statement;
   EXPECT_TRUE(statement.add(" SELECT * FROM foo ", false));

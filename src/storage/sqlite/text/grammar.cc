@@ -105,9 +105,10 @@ void Grammar::note_word(std::string_view word) {
   if (it.tokens == 0) it.begins_with_explain = equal_ignoring_case(word, "explain");
   if (it.tokens == 0 || it.begins_with_with) {
     it.changes_rows = it.changes_rows || is_one_of(word, {"update", "delete"});
-    it.may_copy_rows = it.may_copy_rows || is_one_of(word, {"insert", "replace", "create"});
+    it.may_insert = it.may_insert || is_one_of(word, {"insert", "replace", "create"});
   }
-  it.copies_rows = it.copies_rows || (it.may_copy_rows && equal_ignoring_case(word, "select"));
+  it.inserts_selectively =
+      it.inserts_selectively || (it.may_insert && is_one_of(word, {"select", "update"}));
   if (!it.changes_rows && !it.begins_with_explain) return;
   it.has_where = it.has_where || equal_ignoring_case(word, "where");
   // The server adds these clauses to SQLite's grammar (limited_change.h), as a SELECT has them.

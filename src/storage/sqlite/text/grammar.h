@@ -31,8 +31,8 @@ class Grammar {
   // Whether it is an UPDATE or a DELETE, and whether that has no WHERE so far.
   [[nodiscard]] bool changes_rows() const { return statement_.changes_rows; }
   [[nodiscard]] bool changes_all_rows() const { return changes_rows() && !statement_.has_where; }
-  // Whether it stores the rows of a SELECT, as INSERT and CREATE TABLE can.
-  [[nodiscard]] bool copies_rows() const { return statement_.copies_rows; }
+  // Whether a WHERE can limit what it stores: an upsert, or the rows of a SELECT.
+  [[nodiscard]] bool inserts_selectively() const { return statement_.inserts_selectively; }
 
   // How much of `lines`, up to a `;` that ends the statement, can follow without a syntax error.
   enum class Fit : std::uint8_t { kNothing, kPart, kAll };
@@ -56,8 +56,8 @@ class Grammar {
     bool begins_with_with = false;
     bool begins_with_explain = false;
     bool changes_rows = false;
-    bool may_copy_rows = false;
-    bool copies_rows = false;
+    bool may_insert = false;
+    bool inserts_selectively = false;
     bool has_where = false;
     bool is_after_semicolon = false;
     bool is_after_end = false;
