@@ -26,29 +26,41 @@ Status read_piece(File& file, std::uint64_t offset, Bytes& piece) {
 // Nothing tells the older encodings apart for certain, so the user must name such a one.
 Status check_is_utf8(File& file) {
   constexpr std::size_t kCharacterBytesMax = 4;
-  std::uint64_t line = 1;
+  std::uint64_t line = 1;  // up to the first invalid byte
+  std::uint64_t invalid_bytes = 0;
+  std::uint64_t long_characters = 0;
   Bytes piece;
   for (std::uint64_t offset = 0;;) {
     RETURN_IF_ERROR(read_piece(file, offset, piece));
-    if (piece.empty()) return {};
+    if (piece.empty()) break;
     // The next piece begins with a character that this one may have cut.
     const std::size_t end = std::min(piece.size(), kPieceBytes - kCharacterBytesMax);
     std::size_t at = 0;
     while (at < end) {
       const BytesView rest = BytesView(piece).substr(at);
-      const BytesView ascii = rest.substr(0, ascii_length(rest));
-      line += static_cast<std::uint64_t>(std::ranges::count(ascii, '\n'));
-      const std::size_t length = ascii.empty() ? utf8_sequence_length(rest) : ascii.size();
-      if (length == 0) {
-        return invalid(fmt::format(
-            "line {} is not UTF-8. Name the file's encoding, as in --encoding Windows-1252 for "
-            "Western Europe, or --encoding Windows-1250 for Central Europe",
-            line));
+      if (const BytesView ascii = rest.substr(0, ascii_length(rest)); !ascii.empty()) {
+        if (invalid_bytes == 0) line += static_cast<std::uint64_t>(std::ranges::count(ascii, '\n'));
+        at += ascii.size();
+      } else if (const std::size_t length = utf8_sequence_length(rest); length > 0) {
+        long_characters++;
+        at += length;
+      } else {
+        invalid_bytes++;
+        at++;
       }
-      at += length;
     }
     offset += at;
   }
+  if (invalid_bytes == 0) return {};
+  // Another encoding would garble all the characters that are right.
+  if (long_characters >= invalid_bytes) {
+    return invalid(fmt::format(
+        "line {} is not UTF-8, but other text in the file is. Correct that line", line));
+  }
+  return invalid(fmt::format(
+      "line {} is not UTF-8. Name the file's encoding, as in --encoding Windows-1252 for "
+      "Western Europe, or --encoding Windows-1250 for Central Europe",
+      line));
 }
 
 // Decodes a file piece by piece.

@@ -125,7 +125,8 @@ def test_import_into_existing_table_reports_bad_rows(script, tmp_path):
 def test_import_refuses_malformed_file(script, tmp_path):
     assert imported(script, tmp_path, 'a,b\n1,"2\n') == (
         "ERR! FILE: line 2: the quote that opens a field here is never closed\n")
-    assert "line 2 is not UTF-8" in imported(script, tmp_path, "é\n".encode() + b"\xe9\n")
+    assert imported(script, tmp_path, b"name\ncaf\xc3\n" + "Győr\n".encode()) == (
+        "ERR! FILE: line 2 is not UTF-8, but other text in the file is. Correct that line\n")
     assert script(".import none new", ".import x") == (
         "ERR! open none: no such file or directory\nERR! please specify a file to import and a table\n")
     assert json.loads(script(".mode json", ".tables")) == [{"name": "foo"}]
