@@ -31,7 +31,9 @@ Result<net::HeaderFields> pairs_in(const char* variable) {
     const bool has_value = rest.contains('=');
     const std::string_view key = trimmed(take_until(rest, '='));
     Result<std::string> value = net::percent_decode(trimmed(rest), /*plus_is_blank=*/false);
-    if (!has_value || !net::is_token(key) || !value.ok() || !net::is_field_value(*value)) {
+    const bool is_pair = has_value && !key.empty() && value.ok();
+    const bool is_header = std::string_view(variable) == kHeadersVariable;
+    if (!is_pair || (is_header && (!net::is_token(key) || !net::is_field_value(*value)))) {
       return invalid(std::string(variable) + " must be a list such as key=value,other=a%20b");
     }
     pairs.emplace_back(key, *std::move(value));

@@ -145,11 +145,12 @@ def test_standard_variables_and_gauges_reach_the_collector(start_collector, make
     collector = start_collector()
     node = make_node("-otlp-endpoint", collector.endpoint, "-otlp-insecure", "-otlp-metrics-interval", "50ms",
                      "-database", "shop")
-    in_environment(node, OTEL_RESOURCE_ATTRIBUTES="zone = a%20b, service.name=other",
+    in_environment(node, OTEL_RESOURCE_ATTRIBUTES="k8s.io/zone = a%20b, service.name=other",
                    OTEL_EXPORTER_OTLP_HEADERS="x-key=secret").start()
     eventually(lambda: node.client.status("otlp_metrics.exports") >= 2)
     sender, metrics = collector.exports()[-1]
-    assert (sender["zone"], sender["service.name"], sender["service.namespace"]) == ("a b", "rqlite", "shop")
+    assert sender["k8s.io/zone"] == "a b"
+    assert (sender["service.name"], sender["service.namespace"]) == ("rqlite", "shop")
     for name in "raft.commit_index", "store.files.database_size", "queue.state.depth":
         assert "gauge" in metrics[f"rqlite.{name}"]
     collector.stop()
