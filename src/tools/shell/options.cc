@@ -44,8 +44,8 @@ constexpr std::array<Option, 16> kOptions{{
     {0, "command", "",
      "run a statement or a dot-command and exit, printing only results. Can be repeated"},
     {'e', "exit-on-error", "false",
-     "exit with status 1 if any statement or command failed, instead of 0. Errors do not end the "
-     "session",
+     "exit with status 1 also after an error in what was typed on a terminal. Errors do not end "
+     "the session",
      &Options::exit_on_error},
     {0, "bail", "false", "stop a script at its first error, and exit with status 1",
      &Options::bail},
