@@ -52,12 +52,15 @@ function asOneTransaction(statements) {
 
 const stepOf = (sql) => ({sql, text: sql});
 
+// A script stops at its first error.
+const bailFor = (texts) => texts.length > 1 ? "&bail" : "";
+
 // All statements are one request, and so have one connection.
 async function send(texts, parameters, signal) {
-  const to = (path, statements = texts) =>
-    runUntilCancelled(`${path}?timings&blob_array&raft_index${parameters}`, statements, signal);
+  const to = (path, statements = texts, more = "") => runUntilCancelled(
+    `${path}?timings&blob_array&raft_index${parameters}${more}`, statements, signal);
   try {
-    return await to("/db/script");
+    return await to("/db/script", texts, bailFor(texts));
   } catch (failure) {
     if (failure.status === UNAUTHORIZED) {
       // For this, the permission `query` is enough.
@@ -80,8 +83,8 @@ async function send(texts, parameters, signal) {
 
 // Unlike send(), this never tries another route: all others would execute the statements.
 async function sendDry(texts, parameters, signal) {
-  const reply = await run(`/db/dry-run?script&timings&blob_array${parameters}`, texts,
-                          {signal, mayFail: true}).catch((failure) => {
+  const reply = await run(`/db/dry-run?script&timings&blob_array${bailFor(texts)}${parameters}`,
+                          texts, {signal, mayFail: true}).catch((failure) => {
     if (!LEVEL_TOO_LOW.includes(failure.status)) throw failure;
     throw new Error("Nothing was run: a preview needs cluster level 4, which the cluster " +
       "reaches when all members run this release or a later one.");
@@ -116,8 +119,7 @@ export async function runScript(text, {atomic, options, signal, isDry = false}) 
   const isAtomic = atomic && statements.length > 1;
   const steps = (isAtomic && asOneTransaction(statements)) || statements.map(stepOf);
   const {results, time, error, changes, schema_changed: schemaChanged, warnings, raft_index: index} =
-    await (isDry ? sendDry : send)(
-      steps.map((step) => step.text), (steps.length > 1 ? "&bail" : "") + options, signal);
+    await (isDry ? sendDry : send)(steps.map((step) => step.text), options, signal);
   const preview = isDry && {changes, schemaChanged, warnings, error};
   if (error) return {outcomes: [], seconds: time, preview};
   const last = results.length - 1;
