@@ -132,6 +132,14 @@ def test_import_refuses_malformed_file(script, tmp_path):
     assert json.loads(script(".mode json", ".tables")) == [{"name": "foo"}]
 
 
+def test_resumed_import_stores_the_rows_of_its_key_once(script, tmp_path):
+    script("CREATE TABLE t(a)")
+    for _ in range(2):
+        assert imported(script, tmp_path, "a\n1\n2\n", "--key k FILE t") == "2 rows imported into t\n"
+    assert "has run, but was a different one" in imported(script, tmp_path, "a\n3\n", "--key k FILE t")
+    assert script.node.client.column("SELECT a FROM t") == [1, 2]
+
+
 def test_import_from_a_pipe(script):
     text = "a\n" + "".join(f"{i}\n" for i in range(10_000))
     done = script.run(text, "--command", ".import /dev/stdin piped", TMPDIR=str(script.home))

@@ -36,7 +36,7 @@ class Receiver(HttpService):
         self.url = f"http://{self.address}/changes"
 
     def entries(self):
-        return [entry for status, _, _, body in self.requests if status in (200, 202)
+        return [entry for status, _, _, body in self.requests if status // 100 == 2
                 for entry in json.loads(body)["payload"]]
 
     def wait_for(self, count):
