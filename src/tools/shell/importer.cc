@@ -289,7 +289,7 @@ Status Importer::take_outcome(const InsertBatch& batch, Result<curl::Response> r
             fmt::format("{}; it is not known whether the rows of lines {} to {} are stored",
                         response.error().text(), lines.front(), lines.back())};
   }
-  if (response->status == kKeyUsedOtherwise && !uncertain_key_.empty()) {
+  if (response->status == kKeyUsedOtherwise && uncertain_key_ == arguments_.key) {
     return invalid(
         "the request with this --key has run, but was a different one. Restore the file, and the "
         "PRAGMAs that came before the first import. Without --key, rows would be stored twice");
