@@ -5,6 +5,7 @@ import pytest
 
 def test_any_node_analyzes_what_needs_it_on_all_members(trio):
     leader, follower, _ = trio
+    leader.client.must("DROP TABLE t")  # an empty table gets no statistics, so it is always due
     leader.client.must("CREATE TABLE o(v)", "CREATE INDEX by_v ON o(v)", "INSERT INTO o VALUES(1), (2)")
     assert follower.client.send("POST", "/db/optimize?limit=0").json["tables_optimized"] >= 1
     assert leader.client.send("POST", "/db/optimize").text == '{"tables_optimized":0}\n'

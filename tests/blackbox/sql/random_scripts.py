@@ -81,8 +81,9 @@ def content(rows_of):
 class RandomScript:
     """`text` has whitespace and comments between its tokens. `expected` is its content()."""
 
-    def __init__(self, seed, has_lines_without_semicolons, commands=()):
-        """`commands` are lines that may stand between two statements."""
+    def __init__(self, seed, has_lines_without_semicolons, commands=(), bails=False):
+        """`commands` are lines that may stand between two statements. `bails`: any error ends it."""
+        self._bails = bails
         self._random = random.Random(seed)
         self._database = new_database()
         self._statements = []
@@ -135,7 +136,7 @@ class RandomScript:
             if is_inside:
                 self._database.rollback()
                 self._statements += [] if tokens[0] in ("COMMIT", "END") else [["ROLLBACK"]]
-            return not is_inside
+            return not is_inside and not self._bails
         return True
 
     def _filled(self, token):

@@ -50,4 +50,4 @@ def test_scripts_in_the_console(node, browser):
     send = """return import("./static/script.js")
                 .then((module) => module.runScript(arguments[0], {options: ""}))
                 .then(JSON.stringify, String)"""
-    compare(node, lambda text: browser.run(send, text), has_lines_without_semicolons=False)
+    compare(node, lambda text: browser.run(send, text), has_lines_without_semicolons=False, bails=True)
