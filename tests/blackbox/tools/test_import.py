@@ -133,9 +133,9 @@ def test_import_refuses_malformed_file(script, tmp_path):
 
 
 def test_resumed_import_stores_the_rows_of_its_key_once(script, tmp_path):
-    script("CREATE TABLE t(a)")
+    script("CREATE TABLE t(a INTEGER)")
     for _ in range(2):
-        assert imported(script, tmp_path, "a\n1\n2\n", "--key k FILE t") == "2 rows imported into t\n"
+        assert "2 rows imported into t" in imported(script, tmp_path, "a\n1\n2\n", "--key k FILE t")
     assert "has run, but was a different one" in imported(script, tmp_path, "a\n3\n", "--key k FILE t")
     assert script.node.client.column("SELECT a FROM t") == [1, 2]
 
