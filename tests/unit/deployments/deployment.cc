@@ -62,9 +62,22 @@ void Deployment::run() {
   if (!was_disturbed_ && writer->exit_status() != 0) fail("the last stop has failed");
 
   start_empty();
-  Container* const last = await_writer(kServesWithin);
+  Container* last = await_writer(kServesWithin);
+  while (last == nullptr && remove_undecided_backup()) {
+    start_empty();
+    last = await_writer(kServesWithin);
+  }
   if (last == nullptr) fail("a new container cannot restore");
   ledger_.check_restore(*last, has_archive_);
+}
+
+void Deployment::on_log(std::string_view line) {
+  ledger_.on_log(line);
+  constexpr std::string_view kAdvice = "other cluster's backups, move or delete ";
+  if (const std::size_t at = line.find(kAdvice); at != std::string_view::npos) {
+    line.remove_prefix(at + kAdvice.size());
+    undecided_backup_ = take_until(line, '\n');
+  }
 }
 
 Container& Deployment::start(Volume& volume) {
@@ -204,6 +217,7 @@ Container& Deployment::end_outage() {
 
 // Does what a container's /readyz says, and then the next step of the manual.
 void Deployment::follow_runbook() {
+  remove_undecided_backup();
   for (Container* each : alive()) {
     const std::string why = each->refusal();
     log("test", "{} is not ready: {}", each->id(), why);
@@ -220,6 +234,14 @@ void Deployment::follow_runbook() {
   for (Container* each : alive()) {
     if (!is_new(each)) stop(*each);
   }
+}
+
+// Only faults let two clusters write. Then a restore asks the operator, and must not guess.
+bool Deployment::remove_undecided_backup() {
+  if (!was_disturbed_ || undecided_backup_.empty()) return false;
+  log("test", "delete {}", undecided_backup_);
+  bucket_.remove(std::exchange(undecided_backup_, {}));
+  return true;
 }
 
 Container* Deployment::await_writer(Nanos time) {

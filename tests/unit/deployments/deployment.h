@@ -26,7 +26,7 @@ class Deployment {
   // Returns if all holds. Otherwise, see fail().
   void run();
   // Call this with each line of all logs.
-  void on_log(std::string_view line) { ledger_.on_log(line); }
+  void on_log(std::string_view line);
 
  private:
   Container& start(Volume& volume);
@@ -39,6 +39,8 @@ class Deployment {
   // Returns the container that then takes writes.
   Container& end_outage();
   void follow_runbook();
+  // Returns whether a restore has asked for that.
+  bool remove_undecided_backup();
   // Null if none takes writes within `time`.
   Container* await_writer(Nanos time);
   void stop(Container& container);
@@ -58,6 +60,7 @@ class Deployment {
   std::deque<Volume> volumes_;
   std::deque<Container> containers_;
   Ledger ledger_{containers_};
+  std::string undecided_backup_;  // a side backup that has failed a restore
   bool was_disturbed_ = false;
   bool are_faults_over_ = false;
 };
