@@ -22,12 +22,16 @@ void Ledger::on_log(std::string_view line) {
     std::erase_if(hidden_,
                   [](const Container* each) { return each->id() == scheduler::current_group(); });
   }
-  if (line.find("WARNING: the cluster before has not handed over") == std::string::npos) return;
+  const bool gives_up_on_others = line.contains("WARNING: the cluster before has not handed over");
+  // Without the key `handover`, a node with data does not depend on the storage.
+  const bool hides_itself = line.contains("WARNING: this node takes writes before");
+  if (!gives_up_on_others && !hides_itself) return;
   for (Container& each : containers_) {
     const bool was_disturbed =
         each.life() == Container::Life::kPaused ||
         each.link().disturbed_until > scheduler::elapsed() - archive::Takeover::kSilentAfter;
-    if (was_disturbed && each.id() != scheduler::current_group()) hidden_.insert(&each);
+    const bool is_speaker = each.id() == scheduler::current_group();
+    if (was_disturbed && is_speaker == hides_itself) hidden_.insert(&each);
   }
 }
 
