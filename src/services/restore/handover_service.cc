@@ -69,7 +69,14 @@ void HandoverService::await_claim(bool may_give_up) {
   if (is_requested_ || !may_give_up || is_decided()) return;
   warn("uploader", "this node takes writes before {} has shown that no other cluster does",
        text_of(place_));
+  has_unclaimed_writes_ = true;
   open_for_writes(backup::Owner::kUnknown);
+}
+
+bool HandoverService::has_missed() const {
+  if (!handover_) return false;
+  const bool has_lost_claim = handover_->state() != Handover::State::kClaiming;
+  return handover_->has_missed() || (has_unclaimed_writes_ && has_lost_claim);
 }
 
 bool HandoverService::is_decided() {
@@ -89,6 +96,9 @@ Status HandoverService::stop(bool is_archived) {
   pause_->stop();
   storage_.cancel();
   thread_.join();
+  if (is_archived && has_unclaimed_writes_ && !has_missed()) {
+    return {Code::kUnavailable, "the storage has not shown that no other cluster takes writes"};
+  }
   // A node that has handed over has already looked.
   const bool must_look = handover_ && handover_->state() != Handover::State::kWaiting;
   return is_archived && must_look ? left_ : Status();
@@ -166,6 +176,7 @@ void HandoverService::find_cluster() {
 
 void HandoverService::admit_writes() {
   MutexLock lock(decision_mutex_);
+  has_unclaimed_writes_ = false;
   open_for_writes(handover_->is_owner() ? backup::Owner::kThis : backup::Owner::kUnknown);
 }
 

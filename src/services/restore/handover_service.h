@@ -61,7 +61,7 @@ class HandoverService final : private archive::Handover::Node {
   // archive::Handover documents these. Ask has_missed() after stop().
   using Resume = archive::Handover::Resume;
   [[nodiscard]] Resume resume() const { return resume_; }
-  [[nodiscard]] bool has_missed() const { return handover_ && handover_->has_missed(); }
+  [[nodiscard]] bool has_missed() const;
 
  private:
   void run();
@@ -94,6 +94,8 @@ class HandoverService final : private archive::Handover::Node {
   // Until the node serves, a scheduled backup might displace the writes of another cluster.
   std::atomic<backup::Owner> owner_{backup::Owner::kAnother};
   std::atomic<Resume> resume_{Resume::kNot};
+  // It has taken writes without a marker, so a new cluster has had no reason to wait for it.
+  std::atomic<bool> has_unclaimed_writes_{false};
 
   // Orders the decisions about writes, which two threads make. Comes before the lock of `pause_`.
   Mutex decision_mutex_;
