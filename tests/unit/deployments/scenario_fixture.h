@@ -58,16 +58,19 @@ class ScenarioTest : public ::testing::Test {
   // Long enough for a start, a stop, or any timeout of a handover.
   static void settle() { scheduler::sleep(6 * archive::Takeover::kSilentAfter); }
 
-  // Starts a container with an empty volume, and lets it run for a while.
-  Container& launch(Nanos writes_apart) {
+  Container& start(Volume& volume, Nanos writes_apart) {
     const std::string storage_file = "{" + keys_ +
                                      R"("type": "s3", "interval": "1h", "continue_if_missing": true,
             "sub": {"region": "r", "bucket": "b", "path": "db.gz", "force_path_style": true,
                     "access_key_id": "a", "secret_access_key": "s", "endpoint": ")" +
                                      std::string(SimBucket::kEndpoint) + "\"}}";
-    Container& container = containers_.emplace_back(Container::Setup{
-        bucket_, random_, volumes_.emplace_back(), storage_file, locks_.path(), writes_apart,
+    return containers_.emplace_back(Container::Setup{
+        bucket_, random_, volume, storage_file, locks_.path(), writes_apart,
         [this](Container&, const std::string& row) { rows_.push_back(row); }, [](Container&) {}});
+  }
+  // Starts a container with an empty volume, and lets it run for a while.
+  Container& launch(Nanos writes_apart) {
+    Container& container = start(volumes_.emplace_back(), writes_apart);
     settle();
     return container;
   }

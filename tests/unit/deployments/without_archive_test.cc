@@ -90,6 +90,38 @@ TEST_P(WithoutArchiveTest, ContainerThatStopsAfterItsSuccessorHasStoredABackupFa
   });
 }
 
+TEST_P(WithoutArchiveTest, ContainerThatHasWrittenUnseenByItsSuccessorFails) {
+  simulate([&] {
+    Container& first = deploy(kWrites);
+    stop_cleanly(first);
+    Container& unseen = start(first.volume(), kWrites);
+    unseen.link().share = 1.0;
+    unseen.link().fault = Fault::kRefused;
+    unseen.link().bad_until = scheduler::elapsed() + std::chrono::seconds(30);
+    deploy(kNeverWrites);
+    EXPECT_THAT(log(), HasSubstr("this node takes writes before"));
+    unseen.terminate();
+    settle();
+    EXPECT_EQ(unseen.exit_status(), 1);
+    EXPECT_THAT(log(), HasSubstr("the next cluster has not waited for this node"));
+  });
+}
+
+TEST_P(WithoutArchiveTest, ContainerThatStartsDuringAnOutageStopsCleanlyAfterIt) {
+  simulate([&] {
+    Container& first = deploy(kWrites);
+    stop_cleanly(first);
+    Container& again = start(first.volume(), kWrites);
+    again.link().share = 1.0;
+    again.link().fault = Fault::kRefused;
+    again.link().bad_until = scheduler::elapsed() + std::chrono::seconds(30);
+    settle();
+    EXPECT_THAT(log(), HasSubstr("this node takes writes before"));
+    stop_cleanly(again);
+    EXPECT_THAT(deploy(kNeverWrites).lacks(acknowledged_rows()), IsEmpty());
+  });
+}
+
 INSTANTIATE_TEST_SUITE_P(Timestamps, WithoutArchiveTest, ::testing::Bool());
 
 }  // namespace
