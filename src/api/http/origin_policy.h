@@ -46,7 +46,7 @@ class OriginPolicy {
 
   // Why `request` is refused, as text for the client; nullopt if it is allowed.
   [[nodiscard]] std::optional<std::string> refusal(const net::Request& request) const;
-  // Also refuses the server's own origin, except under a loopback name, which nobody can rebind.
+  // Also refuses the server's own origin, except a loopback one, which DNS rebinding cannot fake.
   [[nodiscard]] std::optional<std::string> refusal_unless_listed(const net::Request& request) const;
   // Whether the request is allowed only because `*` admits every page.
   [[nodiscard]] bool is_of_any_page(const net::Request& request) const;

@@ -321,7 +321,7 @@ std::optional<Side> Uploader::side_for(const Version& last, const Claim& claim) 
   }
   const std::optional<std::uint64_t> stored = sides_.stored_index(claim.cluster);
   if (stored && (*stored >= claim.changed || deps_.database.has_nothing_new())) return std::nullopt;
-  // Without a handover, a successor may be a copy that nobody wants.
+  // Without a handover, the other cluster may be a copy that the operator will discard.
   const Side side = deps_.owner() == Owner::kAnother ? Side::kSuperseded : Side::kUndecided;
   if (deps_.archive == nullptr) return side;
   // Restores have rules for the clusters that the archive connects.

@@ -23,7 +23,7 @@ Status read_piece(File& file, std::uint64_t offset, Bytes& piece) {
   return got.status();
 }
 
-// Nothing tells the older encodings apart for certain, so the user must name such a one.
+// The shell cannot detect a legacy encoding for certain, so the user must name it.
 Status check_is_utf8(File& file) {
   constexpr std::size_t kCharacterBytesMax = 4;
   std::uint64_t line = 1;  // up to the first invalid byte
