@@ -175,8 +175,7 @@ Status Handover::hand_over() {
         std::ranges::any_of(*entries, [this](const HandoverFolder::Entry& each) {
           return each.kind == kMarker && each.is_of(names_);
         });
-    // A new marker shows that the node is at work. It comes first, so that no listing misses both.
-    if (is_awaited) RETURN_IF_ERROR(renew_marker());
+    if (is_awaited) RETURN_IF_ERROR(keep_others_waiting(archived));
     RETURN_IF_ERROR(remove_own(*entries));
     return archived;
   }
@@ -191,6 +190,25 @@ Status Handover::hand_over() {
   log("uploader", "handed over{}: all writes of this node are archived",
       has_missed_ ? " too late" : "");
   return {};
+}
+
+Status Handover::keep_others_waiting(const Status& failure) {
+  const Result<bool> is_too_late = backup::is_temporary(failure) ? false : has_other_owner_stored();
+  if (!is_too_late.ok()) return is_too_late.error();
+  // A new marker shows that the node is at work. It comes first, so that no listing misses both.
+  if (!*is_too_late) return renew_marker();
+  has_missed_ = true;
+  marker_.clear();
+  return {};
+}
+
+Result<bool> Handover::has_other_owner_stored() {
+  const Result<std::optional<HandoverFolder::Owner>> owner = folder_.read_owner();
+  if (!owner.ok()) return owner.error();
+  if (!*owner || (*owner)->cluster == names_.cluster) return false;
+  const auto last = backup::last_backup(bucket_.storage(), bucket_.name(), names_.has_timestamps);
+  if (!last.ok()) return last.error();
+  return *last && (*last)->version.cluster == (*owner)->cluster;
 }
 
 Status Handover::leave() {

@@ -113,6 +113,12 @@ class Handover {
   Status remove_outdated(const Entries& entries);
   // Stores a new marker in place of the last one.
   Status renew_marker();
+  // For a node whose last writes were not archived, because of `failure`. Renews the marker, or
+  // gives it up if the storage refuses those writes because the next cluster has begun to write.
+  // That cluster would otherwise wait for the marker after each of its starts.
+  Status keep_others_waiting(const Status& failure);
+  // Whether another cluster is the owner, and has stored the last backup.
+  Result<bool> has_other_owner_stored();
   // Whether the owner and its heartbeats are the same as at the last call.
   Result<bool> has_still_heartbeats(const Entries& entries, const std::string& owner);
   Status decide_resume();

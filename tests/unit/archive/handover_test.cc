@@ -121,6 +121,22 @@ TEST_F(HandoverTest, FailsIfTheOldClusterIsAliveButNeverDone) {
       take(next, [&] { EXPECT_FALSE(old.poll().ok()); }, 1min), HasSubstr("still archiving"));
 }
 
+TEST_F(HandoverTest, NodeThatIsRefusedForGoodDoesNotHoldUpTheClusterThatHasWritten) {
+  Container old = container("a");
+  EXPECT_TRUE(old.serves());
+  owner() = "b shop\n";
+  storage_.add("p/20200101000000_db", {7, "b"});
+
+  old.of_archive = {Code::kUnavailable, "no connection"};
+  EXPECT_FALSE(old.poll().ok());
+  EXPECT_FALSE(container("b").serves());
+
+  old.of_archive = {Code::kFailed, "the last backup there is of another cluster"};
+  EXPECT_EQ(old.poll(), old.of_archive);
+  EXPECT_TRUE(old.handover.has_missed());
+  EXPECT_TRUE(container("b").serves());
+}
+
 TEST_F(HandoverTest, WaitsForACrashedClusterOnceAndForAStoppedOneNever) {
   Container crashed = container("a");
   Container stopped = container("b");
