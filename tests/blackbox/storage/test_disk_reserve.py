@@ -208,6 +208,8 @@ def test_large_request_that_adds_no_rows_runs_on_a_full_disk(start_node, small_d
     node.client.must(*TABLE, [INSERT, "old"])
     Ballast(small_disk).fill(10 * MEBI)
     eventually(lambda: NO_ROWS in node.client.execute([[INSERT, "small"]]).text)
+    # The entry that cancels the refused write may follow its response. A strong read comes after that.
+    node.client.query(["SELECT 1"], level="strong")
     log_index = node.client.status("store.raft.last_log_index")
     assert NO_ROWS in node.client.execute([[INSERT, "x" * MEBI]]).text
     assert node.client.status("store.raft.last_log_index") == log_index
