@@ -114,7 +114,7 @@ void send_made(const std::shared_ptr<net::Reply>& reply, bool is_large,
 // A response with compact `json`, which it indents if `pretty`.
 net::Response json_response(Bytes json, bool pretty);
 
-// The response with the results, or the reason why there are none.
+// The response with the results.
 net::Response results_response(Bytes json, const std::string& served_by);
 
 // Whether this node takes no writes any more. If so, it has answered.
