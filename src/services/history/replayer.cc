@@ -48,6 +48,7 @@ Replayer::Options Replayer::Options::without_added_extensions(const Engine& reco
 Replayer::Replayer(const Base& base, Options options)
     : options_(std::move(options)),
       point_{base.index + 1, 0},
+      has_new_like_results_(command::like_matches_blobs(base.level)),
       checkpoint_vfs_(options_.connection.base_vfs) {
   set_recorded_by(base.engine);
 }
@@ -96,6 +97,12 @@ Status Replayer::add(const Entry& entry, Point until, Progress& progress) {
   if (entry.header.level > command::kLevelMax) {
     return invalid(
         command::needs_later_release(fmt::format("write {}", index), entry.header.level, ""));
+  }
+  // The members did this when they raised the level, which is not recorded.
+  if (command::like_matches_blobs(entry.header.level) &&
+      !std::exchange(has_new_like_results_, true)) {
+    RETURN_IF_ERROR(run(progress));
+    RETURN_IF_ERROR(writer_->recompute_like_results());
   }
   execution::GroupApply::Work& work = work_.emplace_back();
   work.command.header = entry.header;

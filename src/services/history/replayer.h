@@ -80,6 +80,8 @@ class Replayer {
   Status can_replay_;
   std::uint64_t differences_ = 0;
   Point point_;
+  // Whether the copy is known to have the stored results of LIKE that level 9 gives.
+  bool has_new_like_results_;
   std::uint64_t writes_ = 0;
   std::uint64_t page_bytes_ = 0;
 

@@ -151,6 +151,9 @@ constexpr bool erasure_covers_outcomes(std::uint32_t level) { return level >= kN
 constexpr bool reports_only_own_changes(std::uint32_t level) { return level >= kNinthLevel; }
 // The error after the last value of AUTOINCREMENT does not blame the disk.
 constexpr bool names_exhausted_ids(std::uint32_t level) { return level >= kNinthLevel; }
+// LIKE and GLOB compare the bytes of a BLOB as text, and are no longer false for it. The entry that
+// raises the level computes their stored results again (sqlite/like_results.h).
+constexpr bool like_matches_blobs(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

@@ -68,6 +68,25 @@ void Writer::close() {
   connection_.reset();
 }
 
+Status Writer::recompute_like_results() {
+  const Mark before = now();
+  Status status = offer_functions_of(command::kNinthLevel, *connection_);
+  const auto skip = [](const std::string& table, const sqlite::Error& why) {
+    warn("store",
+         "LIKE and GLOB now match BLOBs, but the indexes and generated columns of the table {} "
+         "keep their old results: {}. Copy its rows into a new table",
+         table, why.text);
+  };
+  if (status.ok()) {
+    status = sqlite::status_of(connection_->recompute_like_results(skip), "compute LIKE again");
+  }
+  if (const Status connected = connect(before.state); !connected.ok()) {
+    return {Code::kFailed, connected.text()};
+  }
+  restore(before);
+  return status;
+}
+
 Status Writer::reconnect() {
   const Mark before = now();
   RETURN_IF_ERROR(connect(before.state));

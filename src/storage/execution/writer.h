@@ -66,6 +66,11 @@ class Writer {
   // Precondition: no transaction is open.
   Status reconnect();
 
+  // Brings the stored results of LIKE and GLOB up to command::like_matches_blobs(), which takes as
+  // long as building their indexes. After an error other than kFailed, call it again.
+  // Precondition: no transaction is open, and no commits are held.
+  Status recompute_like_results();
+
   // A writer with a connection of its own to the same database, and with the same session state.
   // Its caller must roll back all changes, and must not keep it while this one writes.
   Result<Writer*> for_preflights();

@@ -80,8 +80,8 @@ void DataDirectory::replace(const std::string& path, command::Replacement replac
     parts_.set_aside.discard(path);
     return callback->failed(status);
   }
-  parts_.replacer.replace(path, parts_.view.membership().entries().size() > 1, std::move(callback),
-                          std::move(replacement), depth);
+  parts_.replacer.replace(path, parts_.view.level(), parts_.view.membership().entries().size() > 1,
+                          std::move(callback), std::move(replacement), depth);
 }
 
 void DataDirectory::replace_database(const std::string& path,

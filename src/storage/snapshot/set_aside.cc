@@ -9,9 +9,9 @@
 
 namespace rqlite::snapshot {
 
-Status SetAside::take(const std::string& path, command::Replacement& replacement,
-                      sqlite::CheckDepth depth) {
-  Status status = prepare(path, replacement, depth);
+Status SetAside::take(const std::string& path, std::uint32_t level,
+                      command::Replacement& replacement, sqlite::CheckDepth depth) {
+  Status status = prepare(path, level, replacement, depth);
   if (status.ok()) {
     MutexLock lock(mutex_);
     pending_.insert(replacement.file);
@@ -90,8 +90,8 @@ std::string SetAside::reserve(command::Replacement& replacement) {
   return paths_.set_aside(replacement.file);
 }
 
-Status SetAside::prepare(const std::string& path, command::Replacement& replacement,
-                         sqlite::CheckDepth depth) {
+Status SetAside::prepare(const std::string& path, std::uint32_t level,
+                         command::Replacement& replacement, sqlite::CheckDepth depth) {
   RETURN_IF_ERROR(sqlite::convert_vector_indexes(files_, path, base_vfs_, extensions_));
   Status checked = sqlite::check_file(files_, path, depth, base_vfs_, extensions_);
   if (checked.code() == Code::kInvalid &&
@@ -99,6 +99,8 @@ Status SetAside::prepare(const std::string& path, command::Replacement& replacem
     checked = sqlite::check_file(files_, path, depth, base_vfs_, extensions_);
   }
   RETURN_IF_ERROR(checked);
+  RETURN_IF_ERROR(sqlite::recompute_like_results(path, command::like_matches_blobs(level),
+                                                 base_vfs_, extensions_));
   Result<std::unique_ptr<File>> file = files_.open(path, FileSystem::Open::kExisting);
   if (!file.ok()) return file.error();
   // Set WAL mode, so that the first connection does not have to write to the file.

@@ -28,8 +28,8 @@ class SetAside {
       : files_(files), paths_(paths), base_vfs_(base_vfs), extensions_(extensions) {}
 
   // Takes over the file at `path`, which is gone from there even on failure. Returns kInvalid, with
-  // a text for the client, if it is not a sound database.
-  Status take(const std::string& path, command::Replacement& replacement,
+  // a text for the client, if it is not a sound database. `level` is the cluster's.
+  Status take(const std::string& path, std::uint32_t level, command::Replacement& replacement,
               sqlite::CheckDepth depth = sqlite::CheckDepth::kIndexes) EXCLUDES(mutex_);
 
   // Returns a path for a file that another member sends, and sets its number.
@@ -62,7 +62,7 @@ class SetAside {
   void settled(std::uint64_t file) EXCLUDES(mutex_);
 
  private:
-  Status prepare(const std::string& path, command::Replacement& replacement,
+  Status prepare(const std::string& path, std::uint32_t level, command::Replacement& replacement,
                  sqlite::CheckDepth depth);
   void forget(std::uint64_t file) REQUIRES(mutex_);
 

@@ -16,6 +16,8 @@
 #include "storage/sqlite/changes/step_effect.h"
 #include "storage/sqlite/files/entry_vfs.h"
 #include "storage/sqlite/rights/access_check.h"
+#include "storage/sqlite/like_results.h"
+#include "storage/sqlite/rights/access_check.h"
 #include "storage/sqlite/scoped_flag.h"
 #include "storage/sqlite/text/limited_change.h"
 #include "storage/sqlite/text/sql_text.h"
@@ -542,6 +544,31 @@ void Connection::hide_known_views(bool hides) { rqlite_hide_known_views(database
 
 void Connection::allow_alter_column(bool allowed) {
   rqlite_allow_alter_column(database_, allowed ? 1 : 0);
+}
+
+void Connection::let_like_match_blobs(bool matches) {
+  rqlite_let_like_match_blobs(database_, matches ? 1 : 0);
+}
+
+Error Connection::recompute_like_results(
+    const std::function<void(const std::string& table, const Error&)>& skip) {
+  const ScopedFlag internal(internal_);
+  // No client has changed these rows.
+  set_capture(nullptr);
+  summarize_in(nullptr);
+  set_foreign_keys(false);
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);
+  Error error = execute("PRAGMA ignore_check_constraints=ON");
+  std::vector<LikeResults> found;
+  if (error.ok()) error = error_of(find_like_results(database_, found));
+  for (const LikeResults& each : found) {
+    if (!error.ok()) break;
+    error = execute("BEGIN;" + each.recomputation + "COMMIT");
+    if (error.fault != Fault::kStatement) continue;
+    skip(each.table, error);
+    error = roll_back();
+  }
+  return error;
 }
 
 Error Connection::offer_added_functions(AddedFunctions::Set set) {

@@ -206,6 +206,13 @@ class Connection {
   // Whether libSQL's ALTER COLUMN … TO … is a statement, as from cluster level 4 on. Otherwise it
   // is a syntax error, even if it is prepared already.
   void allow_alter_column(bool allowed);
+  // See command::like_matches_blobs(). At first they do.
+  void let_like_match_blobs(bool matches);
+  // Computes all stored results of LIKE and GLOB again (like_results.h), and commits each table by
+  // itself. A table whose new results violate a constraint stays as it is, and goes to `skip` with
+  // the error. Afterwards, the connection is only fit to be closed. Precondition: is_autocommit().
+  Error recompute_like_results(
+      const std::function<void(const std::string& table, const Error&)>& skip);
   // Which functions of functions/added_functions.h SQL has; at first all. To add them takes memory,
   // and an error leaves none. Precondition of a change: is_autocommit().
   [[nodiscard]] Error offer_added_functions(AddedFunctions::Set set);

@@ -67,7 +67,8 @@ class ReplacerTest : public ::testing::Test {
       EXPECT_TRUE((*made)->checkpoint_passive().ok());
     }
     Status status(Code::kFailed, "nobody was told");
-    replacer_.replace(path, has_other_members, std::make_unique<KeptStatus>(status));
+    replacer_.replace(path, command::kLevelMax, has_other_members,
+                      std::make_unique<KeptStatus>(status));
     EXPECT_FALSE(*files_.exists(path));
     return status;
   }

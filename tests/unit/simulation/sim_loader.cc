@@ -37,9 +37,9 @@ void SimLoader::begin(const Bytes& file, bool is_awaited) {
   if (!write_file(files_, path, file).ok()) return;
   replacement_ = {.is_awaited = is_awaited, .origin = is_awaited ? "7 earlier\n" : ""};
   if (node_.members().voters.size() + node_.members().learners.size() <= 1) {
-    return replacer_.replace(path, false, ignored(), replacement_);
+    return replacer_.replace(path, command::kLevelMax, false, ignored(), replacement_);
   }
-  if (!set_aside_.take(path, replacement_).ok()) return;
+  if (!set_aside_.take(path, command::kLevelMax, replacement_).ok()) return;
   file_ = file;
   sent_ = 0;
   waits_ = false;

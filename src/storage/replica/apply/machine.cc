@@ -307,6 +307,11 @@ Result<std::optional<command::Command>> Machine::decode(const raft::Committed& e
   command = command::decode_command(entry.payload());
   if (!command) return unknown(" is not a command that this release knows");
   command->header.index = entry.index.value();
+  // An entry that was proposed just before the raise must not store results of the old LIKE again.
+  if (command->header.level == command::kEighthLevel &&
+      command::like_matches_blobs(now_.state.level)) {
+    command->header.level = command::kNinthLevel;
+  }
   RETURN_IF_ERROR(options_.skipped.leave_out(entry.index.value(), *command));
   if (const auto* raise = std::get_if<command::LevelRaise>(&command->task);
       raise != nullptr && raise->level > options_.level_max) {

@@ -252,6 +252,8 @@ class Machine {
   Status change_files();
   // Does the rest of the task, once the round's requests are applied.
   void finish_task();
+  // Brings the database up to the rules of `level`, to which the round's first entry raises it.
+  Status prepare_for_level(std::uint32_t level);
   Status take_piece(const command::Piece& piece);
   Status replace_database(const command::Replacement& replacement);
   // Puts the file in place, which every member has.

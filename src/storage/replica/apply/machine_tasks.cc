@@ -46,7 +46,7 @@ Status Machine::change_files() {
           [](std::monostate) { return Status(); },
           [&](const command::Replacement& file) { return only_once(replace_database(file)); },
           [&](const command::Piece& piece) { return only_once(take_piece(piece)); },
-          [](const command::LevelRaise&) { return Status(); },
+          [this](const command::LevelRaise& raise) { return prepare_for_level(raise.level); },
           [](const command::ScrubStep&) { return Status(); },
           [](command::HistoryErasure) { return Status(); },
           [](command::Keep) { return Status(); },
@@ -83,6 +83,12 @@ void Machine::finish_task() {
                  },
              },
              std::exchange(round_.task, {}));
+}
+
+Status Machine::prepare_for_level(std::uint32_t level) {
+  const bool changes_like =
+      command::like_matches_blobs(level) && !command::like_matches_blobs(now_.state.level);
+  return changes_like ? writer_.recompute_like_results() : Status();
 }
 
 Status Machine::take_piece(const command::Piece& piece) {

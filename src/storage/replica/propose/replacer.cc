@@ -75,10 +75,10 @@ Status FileSender::wait_until_left(int count) {
   return failed_;
 }
 
-void Replacer::replace(const std::string& path, bool has_other_members,
+void Replacer::replace(const std::string& path, std::uint32_t level, bool has_other_members,
                        std::unique_ptr<WriteCallback> callback, command::Replacement replacement,
                        sqlite::CheckDepth depth) {
-  if (Status taken = set_aside_.take(path, replacement, depth); !taken.ok())
+  if (Status taken = set_aside_.take(path, level, replacement, depth); !taken.ok())
     return callback->failed(taken);
   if (!has_other_members) return put(replacement, /*has_pieces=*/false, std::move(callback));
   // The log carries one file at a time; a second one would cancel the first.

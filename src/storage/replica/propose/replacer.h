@@ -85,8 +85,9 @@ class Replacer {
       : log_(log), set_aside_(set_aside), files_(files), paths_(paths), clock_(clock) {}
 
   // Takes ownership of the file at `path`, even on failure. Sets the file and the size of
-  // `replacement`. From any thread, and blocks. Failure: as DataDirectory::replace_database().
-  void replace(const std::string& path, bool has_other_members,
+  // `replacement`. `level` is the cluster's. From any thread, and blocks. Failure: as
+  // DataDirectory::replace_database().
+  void replace(const std::string& path, std::uint32_t level, bool has_other_members,
                std::unique_ptr<WriteCallback> callback, command::Replacement replacement = {},
                sqlite::CheckDepth depth = sqlite::CheckDepth::kIndexes);
 

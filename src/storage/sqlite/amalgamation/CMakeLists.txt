@@ -107,7 +107,6 @@ target_compile_definitions(sqlite3_objects
     SQLITE_ENABLE_MATH_FUNCTIONS
     SQLITE_ENABLE_RTREE
     SQLITE_SOUNDEX
-    SQLITE_LIKE_DOESNT_MATCH_BLOBS
     SQLITE_USE_URI=1               # VACUUM INTO 'file:...'
     # What the server uses, and extensions may.
     SQLITE_ENABLE_PREUPDATE_HOOK

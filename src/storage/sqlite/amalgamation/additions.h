@@ -50,6 +50,7 @@ void rqlite_parameter_names(struct sqlite3_stmt* statement, void (*visit)(void*,
 int rqlite_ended_with_fail(struct sqlite3_stmt* statement);
 int rqlite_hides_history(const struct sqlite3* database);
 void rqlite_hide_history(struct sqlite3* database, int hidden);
+void rqlite_let_like_match_blobs(struct sqlite3* database, int matches);
 void rqlite_forget_interrupt(struct sqlite3* database);
 int rqlite_has_temporary_database(struct sqlite3* database);
 long long rqlite_temporary_bytes(struct sqlite3* database);

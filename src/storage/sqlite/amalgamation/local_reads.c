@@ -53,9 +53,14 @@ static void explain_refused_write(Vdbe *program) {
   sqlite3VdbeError(program, "a statement that reads what differs between members cannot write");
 }
 
-// Members may come from different compilers.
+// Members may come from different compilers. Below level 9, they may also have an option that is now a setting.
 static const char *compile_option(const sqlite3 *db, int number) {
+  static const char kLikeOption[] = "LIKE_DOESNT_MATCH_BLOBS";
   const char *option = sqlite3_compileoption_get(number);
+  if (db->bLikeSkipsBlobs && (option == nullptr || strcmp(option, kLikeOption) > 0)) {
+    const char *before = sqlite3_compileoption_get(number - 1);
+    option = before != nullptr && strcmp(before, kLikeOption) < 0 ? kLikeOption : before;
+  }
   if (option == nullptr || !hides_history(db)) return option;
   return sqlite3_strglob("COMPILER=*", option) == 0 ? "COMPILER=unknown" : option;
 }

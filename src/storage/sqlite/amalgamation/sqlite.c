@@ -375,6 +375,13 @@ int rqlite_hides_history(const sqlite3 *database) { return hides_history(databas
 // Whether statements act as if the connection had run none before them.
 void rqlite_hide_history(sqlite3 *database, int hidden) { database->bHidesHistory = hidden; }
 
+// Whether LIKE and GLOB compare a BLOB's bytes as text, as they do at first. Otherwise they are false for it.
+void rqlite_let_like_match_blobs(sqlite3 *database, int matches) {
+  if (database->bLikeSkipsBlobs == !matches) return;
+  database->bLikeSkipsBlobs = !matches;
+  sqlite3ExpirePreparedStatements(database, 1);
+}
+
 // SQLite itself does that only while no statement is open, and a virtual table may keep one open for
 // as long as the transaction.
 void rqlite_forget_interrupt(sqlite3 *database) { AtomicStore(&database->u1.isInterrupted, 0); }

@@ -19,6 +19,7 @@
 #include "storage/sqlite/files/schema_check.h"
 #include "storage/sqlite/functions/added_functions.h"
 #include "storage/sqlite/functions/vector_functions.h"
+#include "storage/sqlite/like_results.h"
 #include "storage/sqlite/text/missing_extension.h"
 
 namespace rqlite::sqlite {
@@ -253,10 +254,18 @@ Status check_content(const std::string& path, CheckDepth depth, const char* base
   if (code != SQLITE_OK) return status_of_check(opened, code, path);
   if (!fault.empty()) return invalid_data(fault);
 
-  const Status checked = run_check(
-      opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
-  return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
-                                         : checked;
+  const auto check = [&] {
+    const Status checked = run_check(
+        opened, depth == CheckDepth::kPages ? "quick_check(1)" : "integrity_check(1)", path);
+    return lacks_extension(checked.text()) ? check_beside_unknown_indexes(opened, path, checked)
+                                           : checked;
+  };
+  const Status checked = check();
+  if (checked.code() != Code::kInvalid) return checked;
+  std::vector<LikeResults> found;
+  if (find_like_results(opened, found) != SQLITE_OK || found.empty()) return checked;
+  rqlite_let_like_match_blobs(opened, 0);
+  return check().ok() ? Status() : checked;
 }
 
 struct IndexRepair {
@@ -286,9 +295,10 @@ std::optional<std::vector<IndexRepair>> repairs_of(sqlite3* database, const std:
 }
 
 Status change_file(const std::string& path, const std::string& steps, const char* base_vfs,
-                   const Extensions& extensions) {
+                   const Extensions& extensions, bool like_matches_blobs = true) {
   const Result<Database> database = open_untrusted(path, true, base_vfs, extensions);
   if (!database.ok()) return database.error();
+  rqlite_let_like_match_blobs(database->get(), like_matches_blobs ? 1 : 0);
   // The caller syncs the file, or deletes it after an error.
   const std::string script =
       "PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF; BEGIN;" + steps + "COMMIT";
@@ -310,6 +320,23 @@ Status convert_vector_indexes(FileSystem& files, const std::string& path, const 
   for (const IndexRepair& each : *repairs)
     steps += each.sql + "; DROP TABLE IF EXISTS " + sql::quoted_name(each.name + "_shadow") + ";";
   return change_file(path, steps + "DROP TABLE libsql_vector_meta_shadow;", base_vfs, extensions);
+}
+
+Status recompute_like_results(const std::string& path, bool like_matches_blobs,
+                              const char* base_vfs, const Extensions& extensions) {
+  std::vector<LikeResults> found;
+  {
+    const Result<Database> database = open_untrusted(path, false, base_vfs, extensions);
+    if (!database.ok()) return database.error();
+    const int code = find_like_results(database->get(), found);
+    if (code != SQLITE_OK) return status_of_check(database->get(), code, path);
+  }
+  for (const LikeResults& each : found) {
+    RETURN_IF_ERROR(
+        change_file(path, each.recomputation, base_vfs, extensions, like_matches_blobs)
+            .with_context("cannot compute LIKE and GLOB again for the table " + each.table));
+  }
+  return {};
 }
 
 bool rebuild_indexes_of_added_functions(FileSystem& files, const std::string& path,

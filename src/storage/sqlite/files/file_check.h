@@ -27,7 +27,8 @@ enum class CheckDepth {
 // own check detects that (3.40 misses an index entry with extra bytes). Both journal modes are
 // accepted. Needs only the file itself, leaves nothing beside it and does not change it. Its schema
 // is not trusted, but may use `extensions`. Blocks while it reads; uses about 2 MiB of memory and a
-// little for each page. Nothing may write to the file meanwhile.
+// little for each page. Nothing may write to the file meanwhile. Its indexes may follow either rule
+// for LIKE on BLOBs.
 //
 // kInvalid: the data is invalid, and a one-line text, "invalid SQLite data: ...", says why. This
 // includes a table that needs a missing function or collation; an index may. Any other code: this
@@ -46,6 +47,12 @@ Status check_view(const FileView& view, CheckDepth depth, const Extensions& exte
 // drops libSQL's own tables for them. It leaves any other file alone, even an invalid one.
 Status convert_vector_indexes(FileSystem& files, const std::string& path, const char* base_vfs,
                               const Extensions& extensions);
+
+// Call it after the check of a file from outside, which it may change. Computes the stored results
+// of LIKE and GLOB again (like_results.h), because the file does not say by which rule they were
+// computed. kInvalid: the new results violate a constraint.
+Status recompute_like_results(const std::string& path, bool like_matches_blobs,
+                              const char* base_vfs, const Extensions& extensions);
 
 // For a file that has failed its check. Its indexes may have been filled by other functions with
 // the names of AddedFunctions. Builds these again, and drops a vector index that cannot work here.
