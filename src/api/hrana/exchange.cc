@@ -110,6 +110,7 @@ void answer(std::shared_ptr<Database> database, Client client, Exchange exchange
   }
   std::optional<StreamState> state = pipeline->baton ? state_in(*pipeline->baton) : StreamState();
   if (!state) return respond(response_of({400, {"the baton is not valid", "BATON_INVALID"}}));
+  if (!pipeline->baton) state->session.foreign_keys = database->first_foreign_keys();
   if (exchange.foreign_keys == ForeignKeys::kOff ||
       (exchange.foreign_keys == ForeignKeys::kRedirected && !pipeline->baton)) {
     state->session.foreign_keys = false;

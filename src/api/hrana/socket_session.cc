@@ -90,7 +90,8 @@ void SocketSession::receive(Incoming incoming) {
   waiting_bytes_ += incoming.bytes;
   const bool is_request = message.type == Type::kRequest;
   if (message.type == Type::kOpenStream) {
-    respond(nullptr, incoming.bytes, plain_message(message, open_stream(message.stream_id)));
+    respond(nullptr, incoming.bytes,
+            plain_message(message, open_stream(message.stream_id, *incoming.database)));
   } else if (is_request && message.request.type == Request::Type::kStoreSql) {
     respond(nullptr, incoming.bytes, plain_message(message, store_text(message.request.text)));
   } else if (is_request && message.request.type == Request::Type::kCloseSql) {
@@ -124,15 +125,16 @@ void SocketSession::greet(const std::optional<std::string>& token) {
   });
 }
 
-std::optional<Error> SocketSession::open_stream(std::int64_t id) {
+std::optional<Error> SocketSession::open_stream(std::int64_t id, const Database& database) {
   if (streams_.contains(id)) return protocol_error(fmt::format("stream_id {} is in use", id));
   if (streams_.size() >= kStreamsMax) {
     return Error{fmt::format("a connection has at most {} streams", kStreamsMax),
                  "STREAMS_TOO_MANY"};
   }
   const Shared& stream = streams_[id] = std::make_shared<OpenStream>();
-  stream->state.session.foreign_keys = stream->foreign_keys =
-      keeps_foreign_keys_off_ ? false : foreign_keys_;
+  stream->foreign_keys = keeps_foreign_keys_off_ ? false : foreign_keys_;
+  if (!stream->foreign_keys) stream->foreign_keys = database.first_foreign_keys();
+  stream->state.session.foreign_keys = stream->foreign_keys;
   return std::nullopt;
 }
 

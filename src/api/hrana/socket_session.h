@@ -106,7 +106,7 @@ class SocketSession final : public std::enable_shared_from_this<SocketSession> {
   void receive(Incoming incoming);
   void greet(const std::optional<std::string>& token);
   // These return the error for the client, if any.
-  std::optional<Error> open_stream(std::int64_t id);
+  std::optional<Error> open_stream(std::int64_t id, const Database& database);
   std::optional<Error> store_text(Text text);
   void close_text(const Text& text);
   std::optional<Error> enqueue(Incoming& incoming);

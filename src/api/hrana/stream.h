@@ -39,6 +39,8 @@ class Database {
   virtual bool stream(CursorRead read) = 0;
   // Whether the cluster has level 4, and so scripts, the write lock, and all fields of a baton.
   [[nodiscard]] virtual bool has_fourth_level() const = 0;
+  // The PRAGMA foreign_keys that a new stream begins with; nullopt: that of all other requests.
+  [[nodiscard]] virtual std::optional<bool> first_foreign_keys() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.
   virtual void post(std::move_only_function<void()> work) = 0;
 };

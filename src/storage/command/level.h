@@ -154,6 +154,14 @@ constexpr bool names_exhausted_ids(std::uint32_t level) { return level >= kNinth
 // LIKE and GLOB compare the bytes of a BLOB as text, and are no longer false for it. The entry that
 // raises the level computes their stored results again (sqlite/like_results.h).
 constexpr bool like_matches_blobs(std::uint32_t level) { return level >= kNinthLevel; }
+// A client's PRAGMA foreign_keys=OFF ends once a node leads that has started with -fk since then
+// (replica/inherited_pragma.h). A PRAGMA that returns to the flag's value leaves no setting behind.
+constexpr bool restart_ends_foreign_keys_off(std::uint32_t level) { return level >= kNinthLevel; }
+// The streams of libSQL's clients begin with foreign keys on. It depends on the level at which the
+// cluster was founded, because the programs of an earlier cluster may rely on the flag -fk.
+constexpr bool libsql_enforces_foreign_keys(std::uint32_t founding_level) {
+  return founding_level >= kNinthLevel;
+}
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/log.h"
+#include "common/sql/pragma.h"
 #include "common/sql/shape.h"
 #include "storage/execution/error_budget.h"
 #include "storage/execution/replay.h"
@@ -123,8 +124,6 @@ bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
   RequestReader reader(request);
   if (reader.flags().script || !reader.session().setup.empty()) return false;
   if (reader.flags().fills_shadow_tables) return false;
-  const std::optional<bool>& foreign_keys = reader.session().foreign_keys;
-  if (beside_others && foreign_keys && *foreign_keys != writer_.foreign_keys()) return false;
   const UserScope user(writer_.connection(), writer_.cache(), reader.user());
   while (reader.next_text()) {
     const sqlite::StatementCache::Entry* entry = writer_.cache().find(reader.sql());
@@ -300,7 +299,6 @@ void RequestRunner::fail_request(RequestResult& result, std::string error) const
 
 bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& result) {
   schema_log_.clear();
-  const bool shared_foreign_keys = writer_.foreign_keys();
   // The counters of the shared session would show a limited user the keys of other users' rows.
   if (reader.flags().has_own_session() || reader.user().is_limited()) {
     writer_.begin_own_session(reader.session(), reader.flags());
@@ -311,8 +309,10 @@ bool RequestRunner::begin_request(const RequestReader& reader, RequestResult& re
     budget.steps = budget.steps == 0 ? steps : std::min(budget.steps, steps);
   }
   writer_.begin_request(budget, reader.moment().unix_milliseconds);
-  if (!reader.user().is_limited() || writer_.foreign_keys() == shared_foreign_keys) return true;
-  if (writer_.foreign_keys() && command::allows_harmless_statements(writer_.level())) return true;
+  if (!reader.user().is_limited()) return true;
+  const bool foreign_keys = writer_.connection().foreign_keys();
+  if (foreign_keys == writer_.shared_foreign_keys()) return true;
+  if (foreign_keys && command::allows_harmless_statements(writer_.level())) return true;
   result.error = kSettingDenied;
   return false;
 }
@@ -407,7 +407,7 @@ RequestRunner::Outcome RequestRunner::run_statements(Run& run) {
     }
     if (is_interrupted_at(texts)) return in_trouble(Fault::kInterrupt, "interrupted");
 
-    const bool had_foreign_keys = !rules.in_group && writer_.foreign_keys();
+    const bool had_foreign_keys = !rules.in_group && connection.foreign_keys();
     const bool in_own_transaction = flags.script && !rules.is_atomic && !connection.is_autocommit();
     const bool is_same_text = std::exchange(last_run, reader.sql().data()) == reader.sql().data();
     const Fault fault = runner.run(reader.sql(), reader.parameters(), flags, each, is_same_text);
@@ -436,9 +436,10 @@ RequestRunner::Outcome RequestRunner::run_statements(Run& run) {
       if (roll_back_if_open() != Outcome::kDone) return Outcome::kTrouble;
       break;
     } else {
-      if (writer_.foreign_keys() != had_foreign_keys && is_lone_pragma(reader.sql())) {
+      if (connection.foreign_keys() != had_foreign_keys && is_lone_pragma(reader.sql())) {
         writer_.keep_foreign_keys();
       }
+      if (sql::foreign_keys_set_by(reader.sql()).has_value()) writer_.note_foreign_keys_pragma();
       const Error error = note_commits(texts, each.error.empty() ? kEnded : kFailed);
       if (!error.ok()) return in_trouble(error.fault, error.text);
     }

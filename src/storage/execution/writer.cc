@@ -42,6 +42,7 @@ Status Writer::connect(const SessionState& state) {
   connection_->enlarge_cache(cache_bytes_);
   connection_->meter().interrupt_while(must_stop_);
   apply_settings();
+  apply_foreign_keys();
   cache_ = std::make_unique<sqlite::StatementCache>();
   connection_->restore_counters(state.counters);
   keep_auto_vacuum(state.auto_vacuum);
@@ -66,6 +67,12 @@ void Writer::close() {
   preflights_.reset();
   cache_->clear();
   connection_.reset();
+}
+
+Status Writer::reopen(const SessionState& state) {
+  // The new files may have entries that this writer has not seen.
+  foreign_keys_pragma_at_ = UINT64_MAX;
+  return connect(state);
 }
 
 Status Writer::recompute_like_results() {
@@ -109,6 +116,7 @@ Result<Writer*> Writer::for_preflights() {
   preflights_->keep_auto_vacuum(kept_auto_vacuum_);
   preflights_->connection_->restore_counters(connection_->counters());
   preflights_->apply_settings();
+  preflights_->apply_foreign_keys();
   return preflights_.get();
 }
 
@@ -130,9 +138,21 @@ Writer::Settings Writer::settings_of(const command::Header& entry) const {
   return {entry.level, entry.foreign_keys, true};
 }
 
-void Writer::apply_settings() {
-  const bool shared = kept_foreign_keys_.value_or(settings_.foreign_keys);
+void Writer::apply_foreign_keys() {
+  const bool shared = shared_foreign_keys();
   connection_->set_foreign_keys(own_ ? own_->foreign_keys.value_or(shared) : shared);
+}
+
+void Writer::keep_foreign_keys() {
+  if (own_) return;
+  kept_foreign_keys_ = connection_->foreign_keys();
+  if (command::restart_ends_foreign_keys_off(level()) &&
+      kept_foreign_keys_ == settings_.foreign_keys) {
+    kept_foreign_keys_.reset();
+  }
+}
+
+void Writer::apply_settings() {
   connection_->limit_temporary_data(own_ && own_->limits_commits);
   sqlite::Authorizer::Rules& rules = connection_->authorizer().rules();
   rules.guards_transaction = own_ && own_->is_guarded;
@@ -141,7 +161,7 @@ void Writer::apply_settings() {
   rules.has_fifth_level_rights = command::allows_harmless_statements(settings_.level);
   rules.trusts_date_functions = command::trusts_date_functions(settings_.level);
   rules.ignores_idle_definitions = command::keeps_unchanged_schema(settings_.level);
-  rules.shared_foreign_keys = shared;
+  rules.shared_foreign_keys = shared_foreign_keys();
   connection_->hide_history(command::hides_connection_history(settings_.level));
   connection_->hide_known_views(command::hides_known_views(settings_.level));
   connection_->give_extensions_new_bytes(command::extensions_draw_new_bytes(settings_.level));
@@ -156,6 +176,7 @@ Status Writer::set_up_for(const command::Header& entry) {
   RETURN_IF_ERROR(offer_functions_of(wanted.level, *connection_));
   settings_ = wanted;
   apply_settings();
+  apply_foreign_keys();
   cache_->forget_prepared();  // what may be prepared has changed
   if (settings_.foreign_keys == options_.connection.foreign_keys || told_of_foreign_keys_)
     return {};
@@ -186,6 +207,7 @@ void Writer::begin_own_session(const command::Session& session, command::Request
           flags.keeps_session && !flags.is_all_or_nothing, flags.native};
   connection_->restore_counters({session.last_insert_rowid, session.changes, 0});
   apply_settings();
+  apply_foreign_keys();
 }
 
 void Writer::end_own_session() {
@@ -219,6 +241,7 @@ sqlite::Budget Writer::budget_for(std::size_t request_bytes) const {
 }
 
 void Writer::begin_request(const sqlite::Budget& budget, std::int64_t unix_milliseconds) {
+  if (!own_) apply_foreign_keys();
   const bool has_own_time = unix_milliseconds != 0 && command::uses_acceptance_time(level());
   vfs_.set_time(has_own_time ? unix_milliseconds : entry_.unix_milliseconds);
   connection_->meter().start(budget);
@@ -266,8 +289,6 @@ void Writer::abort_request() {
   // Later requests must not repeat the numbers of statements that are stored.
   connection_->seed(~sqlite::EntryRandom(random_before_).next());
 }
-
-bool Writer::foreign_keys() const { return connection_->foreign_keys(); }
 
 SessionState Writer::state() const {
   return {connection_->counters(), kept_foreign_keys_, growth_, kept_auto_vacuum_};

@@ -58,7 +58,7 @@ class Writer {
   // close() closes the connection, so that the files can be replaced. reopen() opens it again with
   // `state` as its session. Precondition: no transaction is open. Call nothing else in between.
   void close();
-  Status reopen(const SessionState& state) { return connect(state); }
+  Status reopen(const SessionState& state);
   // Whether it has a connection. Some errors of this node close it.
   [[nodiscard]] bool is_open() const { return connection_ != nullptr; }
 
@@ -106,7 +106,11 @@ class Writer {
   }
   [[nodiscard]] const SlowLog& slow_log() const { return options_.slow_log; }
   [[nodiscard]] const Clock& clock() const { return options_.clock; }
-  [[nodiscard]] bool foreign_keys() const;
+  // Whether foreign keys are enforced for requests that do not choose themselves. The connection
+  // keeps the setting of the last request, because each change makes it prepare all statements.
+  [[nodiscard]] bool shared_foreign_keys() const {
+    return kept_foreign_keys_.value_or(settings_.foreign_keys);
+  }
 
   // Gives the request that runs next a session of its own, until end_own_session() or
   // end_request(). The statements of a replayed one cannot begin or end a transaction. The caller
@@ -192,8 +196,15 @@ class Writer {
   [[nodiscard]] SessionState state() const;
 
   // Keeps the current PRAGMA foreign_keys beyond this request, unless it has a session of its own.
-  void keep_foreign_keys() {
-    if (!own_) kept_foreign_keys_ = connection_->foreign_keys();
+  void keep_foreign_keys();
+  // Call whenever a request sets that PRAGMA, also to the value that it has.
+  void note_foreign_keys_pragma() {
+    if (!own_) foreign_keys_pragma_at_ = entry_.index;
+  }
+  // Whether a client has switched foreign keys off for all requests, and no entry after `index` has
+  // done so again. It is not replicated: a writer knows only the entries that it has applied.
+  [[nodiscard]] bool has_foreign_keys_off_since(std::uint64_t index) const {
+    return kept_foreign_keys_ == false && foreign_keys_pragma_at_ <= index;
   }
 
   // Ends a request. If it has changed the session, undoes that, mostly by a new connection.
@@ -249,7 +260,9 @@ class Writer {
     const std::uint64_t steps = connection_->meter().budget().steps;
     return entry_.first_steps != 0 && (steps == 0 || entry_.first_steps < steps);
   }
-  void apply_settings();  // apart from the functions, whose change can fail
+  // Leaves out the functions, whose change can fail, and foreign keys.
+  void apply_settings();
+  void apply_foreign_keys();
   Status connect(const SessionState& state);
   void keep_auto_vacuum(std::optional<std::uint8_t> mode);
   [[nodiscard]] Mark now() const;
@@ -280,6 +293,8 @@ class Writer {
   sqlite::ChangeCounters counters_before_;
   sqlite::EntryRandom random_before_;
   std::optional<bool> kept_foreign_keys_;
+  // The last entry that has set PRAGMA foreign_keys; 0 if this writer has applied none.
+  std::uint64_t foreign_keys_pragma_at_ = 0;
   std::optional<std::uint8_t> kept_auto_vacuum_;
   std::int64_t growth_ = 0;
   std::optional<OwnSession> own_;

@@ -128,7 +128,7 @@ Status Store::Parts::open_writer(const snapshot::SnapshotRecord& record) {
   writer_ = std::move(*writer);
   opening_took_ = clock_.now() - began;
   writer_settings_ = sqlite::read_figures(writer_->connection()).settings;
-  writer_foreign_keys_ = writer_->foreign_keys();
+  writer_foreign_keys_ = writer_->shared_foreign_keys();
   applied_term_ = record.term.value();
   return {};
 }
@@ -158,9 +158,10 @@ void Store::Parts::start_applying(const snapshot::SnapshotRecord& record) {
                        .on_members = [this](const snapshot::AppliedState& now) { on_members(now); },
                        .on_batch =
                            [this] {
-                             writer_foreign_keys_ = writer_->foreign_keys();
+                             writer_foreign_keys_ = writer_->shared_foreign_keys();
                              readers_->set_foreign_keys(writer_foreign_keys_);
                              readers_->set_schema_generation(writer_->schema_generation());
+                             look_at_foreign_keys();
                            },
                        .on_scrub_step =
                            [this](raft::Index at, const command::ScrubStep& step) {
@@ -257,7 +258,7 @@ Status Store::Parts::found_if_new() {
   record = bootstrap_record(
       options_.new_cluster_id.empty() ? make_cluster_id() : options_.new_cluster_id,
       {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
-  record.state.level = std::min(command::kLevelMax, options_.level_max);
+  record.state.found_at(std::min(command::kLevelMax, options_.level_max));
   record.state.secret = make_secret();
   return snapshot_slot_->replace(encode_snapshot_record(record));
 }
@@ -308,6 +309,7 @@ void Store::Parts::make_parts(const snapshot::SnapshotRecord& record) {
                                     *applier_, *machine_, *snapshotter_, applied_, outcomes_,
                                     *readers_, staleness_, *gauge_, options_.connection,
                                     options_.slow_log, clock_});
+  inherited_pragma_.emplace(*database_, clock_);
 }
 
 void Store::Parts::take_last_snapshot(std::chrono::nanoseconds timeout) {

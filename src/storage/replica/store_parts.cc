@@ -90,6 +90,7 @@ void Store::Parts::on_members(const snapshot::AppliedState& applied) {
     log("store", "the cluster has level {}", applied.state.level);
   }
   if (readers_) readers_->set_level(applied.state.level);
+  view_.set_founding_level(applied.state.founding_level);
   view_.set_level(applied.state.level);
   view_.set_has_secret(has_secret);
   // A snapshot stores both: an earlier release must refuse the directory, and this node must expect
@@ -131,6 +132,13 @@ void Store::Parts::on_look() {
   wal_watch_.look(snapshotter_->counters().blocked + snapshotter_->counters().missed_restarts);
   integrity_->repair();
   if (view_.is_leader()) replacer_->give_up_orphan(machine_->now().state.incoming);
+  look_at_foreign_keys();
+}
+
+void Store::Parts::look_at_foreign_keys() {
+  if (!options_.connection.foreign_keys || !has_parts()) return;
+  inherited_pragma_->look(command::restart_ends_foreign_keys_off(view_.level()) &&
+                          writer_->has_foreign_keys_off_since(log_end_at_start_));
 }
 
 void Store::Parts::on_snapshot_wanted() {

@@ -33,6 +33,7 @@
 #include "storage/replica/data_directory.h"
 #include "storage/replica/database.h"
 #include "storage/replica/inbox.h"
+#include "storage/replica/inherited_pragma.h"
 #include "storage/replica/integrity.h"
 #include "storage/replica/maintenance.h"
 #include "storage/replica/members/cluster_member.h"
@@ -121,6 +122,8 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   std::int64_t growth() override { return machine_->extent().growth; }
   bool is_majority_full() override { return consensus_->is_majority_full(); }
   std::uint64_t majority_free_bytes() override { return consensus_->majority_free_bytes(); }
+  // Tells `inherited_pragma_` what the writer has. Runs on the apply thread.
+  void look_at_foreign_keys();
   // Logs a change of leader, and this node's removal.
   void tell_news();
 
@@ -168,6 +171,7 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   std::optional<ClusterMember> member_;
   std::optional<DataDirectory> directory_;
   std::optional<Database> database_;
+  std::optional<InheritedPragma> inherited_pragma_;
   MaintenanceWork maintenance_work_{store_};
   std::unique_ptr<Maintenance> maintenance_;
 

@@ -258,10 +258,10 @@ Result<std::unique_ptr<View>> Checkpointer::take_view(raft::Index index,
   execution::Writer& writer = deps_.writer;
   std::optional<sqlite::WalIndex> wal = writer.connection().wal_index();
   if (!wal) return Status(Code::kUnavailable, "the index of the WAL cannot be read");
-  return past_->take_view(
-      std::move(wal->regions), wal_bytes(wal->frames, open_.page_bytes()),
-      {index, writer.schema_generation(), writer.foreign_keys(), writer.connection().counters()},
-      extra_bytes);
+  return past_->take_view(std::move(wal->regions), wal_bytes(wal->frames, open_.page_bytes()),
+                          {index, writer.schema_generation(), writer.shared_foreign_keys(),
+                           writer.connection().counters()},
+                          extra_bytes);
 }
 
 }  // namespace rqlite::snapshot

@@ -52,6 +52,7 @@ enum RecordField : protozero::pbf_tag_type {
   kLastChange = 31,        // from cluster level 6 on; absent: the record's index
   kOrigin = 32,            // with the next, only if known, which takes cluster level 6
   kRestoredAt = 33,
+  kFoundingLevel = 34,  // only if it is at least 9
 };
 enum MemberField : protozero::pbf_tag_type {
   kRaftId = 1,
@@ -225,6 +226,9 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   if (const std::uint64_t erased = record.state.history_erased_at.value(); erased != 0) {
     writer.add_uint64(kHistoryErasedAt, erased);
   }
+  if (record.state.founding_level != 0) {
+    writer.add_uint32(kFoundingLevel, record.state.founding_level);
+  }
   if (const Restored& restored = record.state.restored; !restored.origin.empty()) {
     writer.add_string(kOrigin, restored.origin);
     writer.add_uint64(kRestoredAt, restored.at.value());
@@ -336,6 +340,9 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
         return true;
       case text(kOrigin):
         record.state.restored.origin = reader.get_string();
+        return true;
+      case varint(kFoundingLevel):
+        record.state.founding_level = reader.get_uint32();
         return true;
       case varint(kRestoredAt):
         record.state.restored.at = raft::Index(reader.get_uint64());

@@ -56,6 +56,8 @@ struct Restored {
 // apply thread and is stored with every snapshot.
 struct ReplicatedState {
   std::uint32_t level = command::kFirstLevel;
+  // The level at which the cluster was founded; 0 if that was below 9.
+  std::uint32_t founding_level = 0;
   std::string cluster_id;  // random, made when the cluster was founded
   std::string secret;      // random, for the inter-node port; empty before the second level
   // The cluster was founded to begin with a backup, and has not got it yet. Until a database
@@ -71,6 +73,12 @@ struct ReplicatedState {
   // Only set in a snapshot; otherwise ClientSessions has them.
   dedup::SessionPositions positions;
   dedup::OutcomeJournal::Extent journal;
+
+  // Sets the levels of a new cluster.
+  void found_at(std::uint32_t first_level) {
+    level = first_level;
+    founding_level = first_level >= command::kNinthLevel ? first_level : 0;
+  }
 
   friend bool operator==(const ReplicatedState&, const ReplicatedState&) = default;
 };

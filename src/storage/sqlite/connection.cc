@@ -15,7 +15,6 @@
 #include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/changes/step_effect.h"
 #include "storage/sqlite/files/entry_vfs.h"
-#include "storage/sqlite/rights/access_check.h"
 #include "storage/sqlite/like_results.h"
 #include "storage/sqlite/rights/access_check.h"
 #include "storage/sqlite/scoped_flag.h"
@@ -600,10 +599,10 @@ bool Connection::foreign_keys() const {
 }
 
 void Connection::set_foreign_keys(bool on) {
-  // A change makes SQLite prepare all statements again.
-  if (on != foreign_keys()) {
-    sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, on ? 1 : 0, nullptr);
-  }
+  if (on == foreign_keys()) return;
+  if (vfs_ == nullptr) return rqlite_set_foreign_keys_of_reader(database_, on ? 1 : 0);
+  // It makes SQLite prepare all statements again.
+  sqlite3_db_config(database_, SQLITE_DBCONFIG_ENABLE_FKEY, on ? 1 : 0, nullptr);
 }
 
 void Connection::allow_shadow_writes(bool allows) {

@@ -243,7 +243,7 @@ class Connection {
   };
 
   [[nodiscard]] bool foreign_keys() const;
-  // Sets PRAGMA foreign_keys. Precondition: is_autocommit().
+  // Sets PRAGMA foreign_keys. Precondition: no open transaction has violated a foreign key.
   void set_foreign_keys(bool on);
   // The mode that PRAGMA auto_vacuum has chosen, which takes effect with the next VACUUM.
   [[nodiscard]] std::optional<std::uint8_t> next_auto_vacuum() const;

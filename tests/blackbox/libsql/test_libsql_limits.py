@@ -101,7 +101,8 @@ def test_url_without_foreign_keys_works_only_if_it_changes_nothing(make_node, ho
 
 
 def test_foreign_keys_that_the_user_switches_on_hold_for_its_stream(make_node, home):
-    node = start(make_node, home)
+    # In a cluster that is founded at a later level, each stream begins with them.
+    node = start(make_node, home, "-cluster-level-max", "8")
     Stream(node, ADMIN).must("DROP TABLE orders", "CREATE TABLE orders(n REFERENCES secrets)")
     for sql in (ON, "CREATE TABLE IF NOT EXISTS orders(n)"):
         assert not [text for text in everywhere(node, sql) if "message" in text], sql

@@ -25,7 +25,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from nodes import RQLITED, a_locked_follower, a_node  # noqa: E402  (found by the line above)
 
 IDLE = 2
-FLAGS = ("-fk", "-transaction-idle", f"{IDLE}s")
+FLAGS = ("-transaction-idle", f"{IDLE}s")
 
 
 def environment(node, token=""):

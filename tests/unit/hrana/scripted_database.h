@@ -74,6 +74,7 @@ class ScriptedDatabase final : public Database,
   void end_reads_with_client() override { asked_before_reads_end = asked.size(); }
   bool stream(CursorRead /*read*/) override { return false; }
   bool has_fourth_level() const override { return is_fourth_level; }
+  std::optional<bool> first_foreign_keys() const override { return std::nullopt; }
   void post(std::move_only_function<void()> work) override { posted_.push_back(std::move(work)); }
 
   std::vector<std::string> asked;      // "run SELECT 1"

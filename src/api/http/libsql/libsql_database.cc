@@ -100,6 +100,11 @@ bool ClusterDatabase::has_fourth_level() const {
   return node_.member().level() >= command::kFourthLevel;
 }
 
+std::optional<bool> ClusterDatabase::first_foreign_keys() const {
+  if (command::libsql_enforces_foreign_keys(node_.member().founding_level())) return true;
+  return std::nullopt;
+}
+
 void ClusterDatabase::post(std::move_only_function<void()> work) {
   is_large_ ? reply_->post_long(std::move(work)) : reply_->post(std::move(work));
 }

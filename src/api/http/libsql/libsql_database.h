@@ -38,6 +38,7 @@ class ClusterDatabase final : public hrana::Database {
   [[nodiscard]] std::uint64_t text_bytes_max(std::uint64_t results_bytes) const override;
   bool stream(hrana::CursorRead read) override;
   [[nodiscard]] bool has_fourth_level() const override;
+  [[nodiscard]] std::optional<bool> first_foreign_keys() const override;
   void post(std::move_only_function<void()> work) override;
 
  private:

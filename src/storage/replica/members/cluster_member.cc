@@ -37,7 +37,7 @@ void ClusterMember::found(const std::string& cluster_id,
   CHECK(members.contains(raft_id_));
   snapshot::SnapshotRecord record = bootstrap_record(cluster_id, members);
   // All nodes that can read an attempt with a backup support the second level.
-  record.state.level = awaits_backup ? std::max(level, command::kSecondLevel) : level;
+  record.state.found_at(awaits_backup ? std::max(level, command::kSecondLevel) : level);
   record.state.awaits_backup = awaits_backup;
   // The message has no sender, and the node's current term: another node may have started an
   // election already, and have this node's vote.

@@ -60,6 +60,7 @@ class ClusterMember {
   // Both as of the last applied entry. command/level.h explains the level.
   [[nodiscard]] Membership membership() { return parts_.view.membership(); }
   [[nodiscard]] std::uint32_t level() const { return parts_.view.level(); }
+  [[nodiscard]] std::uint32_t founding_level() const { return parts_.view.founding_level(); }
 
   // Whether this node believes that it leads. Does not lock.
   [[nodiscard]] bool is_leader() const { return parts_.view.is_leader(); }

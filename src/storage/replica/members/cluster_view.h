@@ -57,6 +57,9 @@ class ClusterView {
   void set_level(std::uint32_t level) { level_ = level; }
   // The cluster's level as of the last applied entry. Does not lock.
   [[nodiscard]] std::uint32_t level() const { return level_; }
+  // As in snapshot::ReplicatedState.
+  void set_founding_level(std::uint32_t level) { founding_level_ = level; }
+  [[nodiscard]] std::uint32_t founding_level() const { return founding_level_; }
   // Whether the cluster has a secret. Likewise.
   void set_has_secret(bool has_secret) { has_secret_ = has_secret; }
   [[nodiscard]] bool has_secret() const { return has_secret_; }
@@ -141,6 +144,7 @@ class ClusterView {
   std::atomic<bool> leaves_as_leader_{false};
   std::atomic<bool> awaits_backup_{false};
   std::atomic<std::uint32_t> level_{command::kFirstLevel};
+  std::atomic<std::uint32_t> founding_level_{0};
   std::atomic<bool> has_secret_{false};
 
   Mutex mutex_;

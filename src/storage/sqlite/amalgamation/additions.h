@@ -51,6 +51,7 @@ int rqlite_ended_with_fail(struct sqlite3_stmt* statement);
 int rqlite_hides_history(const struct sqlite3* database);
 void rqlite_hide_history(struct sqlite3* database, int hidden);
 void rqlite_let_like_match_blobs(struct sqlite3* database, int matches);
+void rqlite_set_foreign_keys_of_reader(struct sqlite3* database, int on);
 void rqlite_forget_interrupt(struct sqlite3* database);
 int rqlite_has_temporary_database(struct sqlite3* database);
 long long rqlite_temporary_bytes(struct sqlite3* database);

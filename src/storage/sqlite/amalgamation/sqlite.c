@@ -382,6 +382,12 @@ void rqlite_let_like_match_blobs(sqlite3 *database, int matches) {
   sqlite3ExpirePreparedStatements(database, 1);
 }
 
+// Unlike SQLite's own function, it leaves statements prepared: only writes are compiled differently.
+void rqlite_set_foreign_keys_of_reader(sqlite3 *database, int on) {
+  database->flags &= ~(u64)SQLITE_ForeignKeys;
+  if (on) database->flags |= SQLITE_ForeignKeys;
+}
+
 // SQLite itself does that only while no statement is open, and a virtual table may keep one open for
 // as long as the transaction.
 void rqlite_forget_interrupt(sqlite3 *database) { AtomicStore(&database->u1.isInterrupted, 0); }

@@ -1,4 +1,4 @@
-"""Applications and migration tools for libSQL, run by their own commands through a follower with -fk."""
+"""Applications and migration tools for libSQL, run by their own commands through a follower."""
 
 import os
 import shutil
@@ -20,13 +20,13 @@ COUNTER = ("CREATE TABLE counter(n)", "INSERT INTO counter VALUES(0)")
 
 @pytest.fixture
 def leader():
-    with a_node("-fk") as node:
+    with a_node() as node:
         yield node
 
 
 @pytest.fixture
 def cluster(leader):
-    flags = ("-fk", "-join", leader.raft_address)
+    flags = ("-join", leader.raft_address)
     with a_node(*flags) as second, a_node(*flags) as third:
         eventually(lambda: sum(n["voter"] for n in leader.client.send("GET", "/nodes").json.values()) == 3)
         yield leader, second, third
