@@ -379,7 +379,7 @@ TEST_P(LimitedUserTest, AllTablesIncludeNeitherTheSchemaNorSettingsNorTheHost) {
   EXPECT_THAT(error_of({.sql = {"SELECT 1"}, .unified = true, .setup = "CREATE TEMP TABLE u(a);"}),
               HasSubstr(cannot("change the schema")));
   EXPECT_EQ(machine_.dump(), before);
-  EXPECT_TRUE(machine_.writer().foreign_keys());
+  EXPECT_TRUE(machine_.writer().shared_foreign_keys());
 }
 
 TEST_P(LimitedUserTest, TheSchemaAndHarmlessFunctionsNeedNoRights) {
@@ -439,7 +439,7 @@ TEST_P(LimitedUserTest, ForeignKeysThatTheUserSwitchesOnChangeOnlyWhatTheUserMay
   grant({{"*", {kDelete}}});
   EXPECT_EQ(error_of({.sql = {kOn, "DELETE FROM t"}}), "");
   EXPECT_THAT(machine_.dump(), HasSubstr("child:\nsecrets:"));
-  EXPECT_FALSE(machine_.writer().foreign_keys());
+  EXPECT_FALSE(machine_.writer().shared_foreign_keys());
 }
 
 TEST_P(LimitedUserTest, AKeyBelongsToItsUserFromLevelFiveAndOlderKeysStillHold) {

@@ -197,7 +197,7 @@ TEST_F(PreflightTest, WriteLeavesNoFileAndNoSetting) {
   EXPECT_EQ(run({request}, std::nullopt, TimePoint::max()), "ok ");
   EXPECT_FALSE(*files_.exists("/copy"));
   EXPECT_EQ(machine_.dump(), before);
-  EXPECT_FALSE(machine_.writer().foreign_keys());
+  EXPECT_FALSE(machine_.writer().shared_foreign_keys());
 }
 
 TEST_F(PreflightTest, OnlyStatementsThatEndInTimeRun) {
