@@ -162,6 +162,9 @@ constexpr bool restart_ends_foreign_keys_off(std::uint32_t level) { return level
 constexpr bool libsql_enforces_foreign_keys(std::uint32_t founding_level) {
   return founding_level >= kNinthLevel;
 }
+// In a native request, DROP TABLE leaves other tables alone unless the whole cluster enforces
+// foreign keys. Migrations that rebuild a table would otherwise delete rows under that default.
+constexpr bool native_drops_keep_children(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

@@ -166,8 +166,15 @@ void Writer::apply_settings() {
   connection_->hide_known_views(command::hides_known_views(settings_.level));
   connection_->give_extensions_new_bytes(command::extensions_draw_new_bytes(settings_.level));
   connection_->allow_alter_column(command::has_alter_column(settings_.level));
-  connection_->honor_late_foreign_keys_off(command::honors_late_foreign_keys_off(settings_.level) &&
-                                           own_ && own_->is_native);
+  connection_->treat_late_foreign_keys_off(treatment_of_late_pragma());
+}
+
+RqliteLatePragma Writer::treatment_of_late_pragma() const {
+  if (!own_ || !own_->is_native || !command::honors_late_foreign_keys_off(level()))
+    return kRqliteIgnoreLatePragma;
+  return command::native_drops_keep_children(level()) && !shared_foreign_keys()
+             ? kRqliteAssumeLatePragma
+             : kRqliteHonorLatePragma;
 }
 
 Status Writer::set_up_for(const command::Header& entry) {

@@ -263,6 +263,7 @@ class Writer {
   // Leaves out the functions, whose change can fail, and foreign keys.
   void apply_settings();
   void apply_foreign_keys();
+  [[nodiscard]] RqliteLatePragma treatment_of_late_pragma() const;
   Status connect(const SessionState& state);
   void keep_auto_vacuum(std::optional<std::uint8_t> mode);
   [[nodiscard]] Mark now() const;

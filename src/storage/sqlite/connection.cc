@@ -580,8 +580,8 @@ Error Connection::offer_added_functions(AddedFunctions::Set set) {
   return error;
 }
 
-void Connection::honor_late_foreign_keys_off(bool honors) {
-  rqlite_honor_late_pragma(database_, honors ? 1 : 0);
+void Connection::treat_late_foreign_keys_off(RqliteLatePragma treatment) {
+  rqlite_treat_late_pragma(database_, treatment);
 }
 
 void Connection::change_account(bool to_local) {

@@ -216,9 +216,9 @@ class Connection {
   // Which functions of functions/added_functions.h SQL has; at first all. To add them takes memory,
   // and an error leaves none. Precondition of a change: is_autocommit().
   [[nodiscard]] Error offer_added_functions(AddedFunctions::Set set);
-  // While this is on, PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores, keeps
-  // DROP TABLE from deleting or changing the rows that refer to the table.
-  void honor_late_foreign_keys_off(bool honors);
+  // What to make of PRAGMA foreign_keys=OFF inside a transaction, which SQLite ignores. If it is
+  // honored or assumed, DROP TABLE neither deletes nor changes the rows that refer to the table.
+  void treat_late_foreign_keys_off(RqliteLatePragma treatment);
 
   // Is around one statement of a request. If that is a read whose work may differ between members,
   // it draws on the meter's other account and on other random numbers until the scope ends. So it

@@ -5,7 +5,7 @@ from conftest import start_trio
 
 from node import eventually
 from protocols.hrana_socket import HranaSocket
-from protocols.streams import Stream
+from protocols.streams import Stream, atomic
 
 SCHEMA = ["CREATE TABLE users(id INTEGER PRIMARY KEY)",
           "CREATE TABLE messages(user REFERENCES users ON DELETE CASCADE)"]
@@ -86,6 +86,25 @@ def test_libsql_enforces_them_in_a_new_cluster_and_other_routes_do_not(make_memb
         assert children_after_a_delete(HranaSocket(node, "/no-fk/").start().rows, node) == 1
         assert children_after_a_delete(node.client.must, node) == 1
         assert node.client.value("PRAGMA foreign_keys") == 0
+
+
+@pytest.mark.parametrize("statements", [
+    ["CREATE TABLE new(id INTEGER PRIMARY KEY)", "INSERT INTO new SELECT * FROM users", "DROP TABLE users",
+     "ALTER TABLE new RENAME TO users"],
+    ["PRAGMA legacy_alter_table=ON; ALTER TABLE users RENAME TO old", SCHEMA[0], "INSERT INTO users SELECT * FROM old",
+     "DROP TABLE old"]])
+def test_libsql_rebuilds_a_table_without_a_pragma_and_keeps_the_children(start_node, statements):
+    node = start_node()
+    node.client.must(*SCHEMA)
+    stream = Stream(node)
+    ways = [lambda: stream.response({"type": "sequence", "sql": ";".join(statements)})]
+    if ";" not in statements[0]:
+        ways += [lambda: stream.must(*statements), lambda: stream.must("BEGIN", *statements, "COMMIT"),
+                 lambda: stream.response(atomic(*statements))]
+    for migrate in ways:
+        assert children_after_a_delete(lambda _, migrate=migrate: migrate(), node) == 1
+        stream.must("DELETE FROM users")
+        assert node.client.value("SELECT count(*) FROM messages") == 0
 
 
 def test_libsql_follows_the_flag_in_an_upgraded_cluster(start_node):

@@ -87,7 +87,8 @@ long long rqlite_next_token(const char* text, int* kind, int* other_kind);
 int rqlite_parse_token(unsigned short* states, int size, int capacity, int kind);
 
 // late_pragma.c
-void rqlite_honor_late_pragma(struct sqlite3* db, int honors);
+enum RqliteLatePragma { kRqliteIgnoreLatePragma, kRqliteHonorLatePragma, kRqliteAssumeLatePragma };
+void rqlite_treat_late_pragma(struct sqlite3* db, enum RqliteLatePragma treatment);
 
 // local_reads.c
 void rqlite_set_local_read(struct sqlite3* db, int is_local);

@@ -8,6 +8,8 @@
 // still has the name that it was created with. So at such a moment, DROP TABLE keeps the children even after an ON.
 // But the client has asked for foreign keys, so the commit fails unless these rows have a parent again.
 //
+// A connection may also act as if each of its transactions had begun with an OFF that no ON ends.
+//
 // Any change of a rule changes how entries are applied, and needs a cluster level.
 #ifndef SQLITE_VERSION
 
@@ -19,6 +21,7 @@ struct Table;
 // The values of sqlite3.mLatePragma.
 enum { kNoLatePragma, kIsSwitchedOff, kIsOnAgain };
 
+static int is_off_for_schema(const struct sqlite3 *);
 static void note_late_pragma(struct sqlite3 *, int is_on);
 static void note_new_table(struct Parse *, const char *name);
 static void delete_before_drop(struct Parse *, struct SrcList *, struct Table *);
@@ -27,6 +30,10 @@ static int find_orphans(struct sqlite3 *);
 static void end_late_pragma(struct sqlite3 *);
 
 #else
+
+static int is_off_for_schema(const sqlite3 *db) {
+  return db->mLatePragma == kIsSwitchedOff || db->bHonorsLatePragma == kRqliteAssumeLatePragma;
+}
 
 // A DROP TABLE that is prepared already must be prepared again.
 static void forget_new_tables(sqlite3 *db) {
@@ -56,7 +63,8 @@ static void note_new_table(Parse *pParse, const char *name) {
 
 static int drop_keeps_children(sqlite3 *db, const Table *table) {
   if ((db->flags & SQLITE_ForeignKeys) == 0 || !IsOrdinaryTable(table)) return 0;
-  if (db->mLatePragma != kIsOnAgain) return db->mLatePragma == kIsSwitchedOff;
+  if (is_off_for_schema(db)) return 1;
+  if (db->mLatePragma != kIsOnAgain) return 0;
   // SQLite cannot delete rows whose parent table was dropped without them.
   for (const FKey *key = table->u.tab.pFKey; key != nullptr; key = key->pNextFrom) {
     if (sqlite3HashFind(&table->pSchema->tblHash, key->zTo) == nullptr) return 1;
@@ -83,7 +91,7 @@ static void delete_before_drop(Parse *parse, SrcList *name, Table *table) {
 }
 
 static int note_dropped_table(sqlite3 *db, int schema, const char *name) {
-  if (db->mLatePragma != kIsOnAgain || schema != 0) return SQLITE_OK;
+  if (db->mLatePragma != kIsOnAgain || is_off_for_schema(db) || schema != 0) return SQLITE_OK;
   const Table *table = sqlite3FindTable(db, name, "main");
   if (table == nullptr || !drop_keeps_children(db, table)) return SQLITE_OK;
   char *before = db->zDroppedWhileOn;
@@ -121,10 +129,10 @@ static void end_late_pragma(sqlite3 *db) {
   db->zDroppedWhileOn = nullptr;
 }
 
-// Whether the rules of this file hold for the connection.
-void rqlite_honor_late_pragma(sqlite3 *db, int honors) {
-  db->bHonorsLatePragma = honors;
-  if (!honors) end_late_pragma(db);
+// Which rules of this file hold for the connection. No DROP TABLE that is prepared already may run afterwards.
+void rqlite_treat_late_pragma(sqlite3 *db, enum RqliteLatePragma treatment) {
+  db->bHonorsLatePragma = (int)treatment;
+  if (treatment == kRqliteIgnoreLatePragma) end_late_pragma(db);
 }
 
 #endif
