@@ -166,7 +166,7 @@ TEST_F(VirtualTableTest, KnowsThemByTheirNewNames) {
 
 TEST(ForeignKeysTest, DeferredViolationsAreSeenBeforeTheCommit) {
   Replica replica(/*foreign_keys=*/true);
-  EXPECT_TRUE(replica.writer().shared_foreign_keys());
+  EXPECT_TRUE(replica.writer().foreign_keys());
   replica.apply("CREATE TABLE p(id INTEGER PRIMARY KEY)");
   replica.apply("CREATE TABLE c(p REFERENCES p DEFERRABLE INITIALLY DEFERRED)");
   replica.apply("BEGIN; INSERT INTO c VALUES(1)");
