@@ -20,10 +20,12 @@ constexpr std::size_t kDigestStepBytes = 16 << 20;
 // The number of rows and their hash, by table.
 using TableSums = std::map<std::string, std::pair<std::uint64_t, std::uint64_t>>;
 
-Result<TableSums> read_sums(const ReplayTarget& target, history::Progress& progress) {
+Result<TableSums> read_sums(const ReplayTarget& target, bool like_matches_blobs,
+                            history::Progress& progress) {
   const auto connection = sqlite::Connection::open_reader(target.path, false, nullptr,
                                                           target.options.connection.extensions);
   if (!connection.ok()) return connection.error();
+  (*connection)->let_like_match_blobs(like_matches_blobs);
   const history::Progress::Interruptible interruptible(progress,
                                                        [&] { (*connection)->interrupt(); });
   TableSums sums;
@@ -107,7 +109,12 @@ class Verification {
   }
 
   Result<TableSums> sums() {
-    Result<TableSums> read = read_sums(target_, reader_.progress);
+    Result<TableSums> read = read_sums(target_, /*like_matches_blobs=*/true, reader_.progress);
+    // A backup does not say by which rule its indexes were filled.
+    if (read.status().code() == Code::kInvalid) {
+      Result<TableSums> older = read_sums(target_, /*like_matches_blobs=*/false, reader_.progress);
+      if (older.ok()) read = std::move(older);
+    }
     RETURN_IF_ERROR(remove_side_files(target_));
     return read;
   }

@@ -60,6 +60,14 @@ Status PastState::claim_space(std::uint64_t more_bytes) {
   return {};
 }
 
+Result<std::unique_ptr<sqlite::Connection>> PastState::open_reader(
+    const sqlite::ConnectionSettings& settings) const {
+  auto opened = sqlite::Connection::open_reader(path_, settings.foreign_keys, settings.base_vfs,
+                                                settings.extensions);
+  if (opened.ok()) (*opened)->let_like_match_blobs(replayer_->like_matches_blobs());
+  return opened;
+}
+
 bool PastState::is_on_the_way_to(Point point, const Catalog& catalog) const {
   const Result<const Interval*> own = catalog.interval_of(point_);
   const Result<const Interval*> other = catalog.interval_of(point);

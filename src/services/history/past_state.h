@@ -30,6 +30,9 @@ class PastState {
   PastState& operator=(const PastState&) = delete;
 
   [[nodiscard]] const std::string& path() const { return path_; }
+  // A read-only connection, whose SQL means what it did in this state.
+  [[nodiscard]] Result<std::unique_ptr<sqlite::Connection>> open_reader(
+      const sqlite::ConnectionSettings& settings) const;
   // The main file, which has the whole state unless a read transaction was open during advance().
   [[nodiscard]] File& file() { return *file_; }
 

@@ -65,6 +65,8 @@ class Replayer {
   // After the last request that was added.
   [[nodiscard]] Point point() const { return point_; }
   [[nodiscard]] std::uint64_t writes() const { return writes_; }
+  // The rule by which the copy's indexes are filled, and which its readers must follow.
+  [[nodiscard]] bool like_matches_blobs() const { return has_new_like_results_; }
 
  private:
   struct Expected {

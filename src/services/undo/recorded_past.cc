@@ -66,7 +66,7 @@ Result<std::unique_ptr<RecordedPast>> RecordedPast::open(
   std::unique_ptr<RecordedPast> past(new RecordedPast(job, range, settings));
   RETURN_IF_ERROR(past->check_range());
   if (!past->take_kept_states(author, inexact)) RETURN_IF_ERROR(past->replay(author, inexact));
-  RETURN_IF_ERROR(past->hold_state(past->state_->path(), past->after_));
+  RETURN_IF_ERROR(past->hold_state(past->after_));
   return past;
 }
 
@@ -84,7 +84,7 @@ Status RecordedPast::replay(const std::optional<history::Author>& author, bool i
   if (!state.ok()) return state.error();
   state_ = *state;
   replayed_ = std::make_unique<history::ReplayedRange>(history::ReplayedRange{range_, author});
-  RETURN_IF_ERROR(hold_state(state_->path(), replayed_->before));
+  RETURN_IF_ERROR(hold_state(replayed_->before));
   return author ? replayed_->authors.replay(job_, *state_, range_, *author)
                 : job_.advance(range_.last.after());
 }
@@ -115,10 +115,8 @@ Status RecordedPast::check_range() {
   return invalid(fmt::format("there is no write {}: no request has run there", name_of(range_)));
 }
 
-Status RecordedPast::hold_state(const std::string& path,
-                                std::unique_ptr<sqlite::Connection>& connection) {
-  auto opened =
-      sqlite::Connection::open_reader(path, false, settings_.base_vfs, settings_.extensions);
+Status RecordedPast::hold_state(std::unique_ptr<sqlite::Connection>& connection) {
+  auto opened = state_->open_reader(settings_);
   if (!opened.ok()) return opened.error();
   connection = std::move(*opened);
   return sqlite::status_of(connection->execute("BEGIN; SELECT 1 FROM sqlite_schema LIMIT 1"),

@@ -49,8 +49,8 @@ class RecordedPast final : public Past {
   // Both set `state_` and `replayed_`. The first returns false if no job has kept them.
   bool take_kept_states(const std::optional<history::Author>& author, bool inexact);
   Status replay(const std::optional<history::Author>& author, bool inexact);
-  // A connection that keeps seeing the state that the file has now.
-  Status hold_state(const std::string& path, std::unique_ptr<sqlite::Connection>& connection);
+  // A connection that keeps seeing the state that `state_` has now.
+  Status hold_state(std::unique_ptr<sqlite::Connection>& connection);
 
   history::Service::Context& job_;
   const history::WriteRange range_;

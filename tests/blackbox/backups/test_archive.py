@@ -55,6 +55,19 @@ def test_new_cluster_replays_the_archive_up_to_its_time(start, backups, bucket):
     assert restored(flags[1], "-cluster", cluster) == states[2]
 
 
+def test_archive_with_results_of_like_on_blobs_is_sound_at_both_levels(start, backups, home):
+    flags = backups.backup(directory(home / "b"), **ARCHIVED)
+    node = start(*flags, "-cluster-level-max", "8")
+    archive(node, TABLE, "CREATE INDEX kept ON t(v GLOB 'k*')", "INSERT INTO t(v) VALUES(CAST('keep' AS BLOB))")
+    assert tool("verify", flags[1]).returncode == 0
+    node.flags = flags
+    node.restart()
+    eventually(lambda: node.client.status("store.level") == 9)
+    rows = archive(node, [INSERT, 1], "DELETE FROM t WHERE (v GLOB 'k*') = 1")
+    assert len(rows) == 1 and restored(flags[1]) == rows
+    assert tool("verify", flags[1]).returncode == 0
+
+
 def test_stop_uploads_the_last_writes_and_a_gap_never_starts_empty(start, make_node, backups, s3):
     flags = backups.backup(s3.place(), **ARCHIVED | {"history": "1h"})
     node = start(*flags)

@@ -62,6 +62,9 @@ def test_raise_computes_the_stored_results_again_and_history_replays_across_it(s
     node.client.must("DELETE FROM messages")
     kept = "SELECT id, is_kept FROM messages ORDER BY id"
     assert node.client.query([kept], at=before).results[0]["values"] == [[1, 0], [2, 1], [3, 0]]
+    assert node.client.query([STORED_RESULTS], at=before).results[0]["values"] == OLD
+    by_scan = "SELECT id FROM messages NOT INDEXED WHERE payload LIKE 'keep%'"
+    assert node.client.query([by_scan], at=before).results[0]["values"] == [[2]]
     assert node.client.query([kept], at=after).results[0]["values"] == [[2, 1], [3, 0]]
 
 

@@ -54,9 +54,7 @@ Status read_past_state(LocalNode& node, history::Service::Context& context,
   if (!point.ok()) return point.error();
   const Result<history::PastState*> state = context.open_to_read(*point, inexact);
   if (!state.ok()) return state.error();
-  const sqlite::ConnectionSettings& settings = node.database().connection_settings();
-  const auto opened = sqlite::Connection::open_reader((*state)->path(), settings.foreign_keys,
-                                                      settings.base_vfs, settings.extensions);
+  const auto opened = (*state)->open_reader(node.database().connection_settings());
   if (!opened.ok()) return opened.error();
   sqlite::Connection& connection = **opened;
   history::Progress& progress = context.progress();
