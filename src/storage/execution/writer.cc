@@ -365,6 +365,7 @@ Status Writer::end_request() {
     cache_->forget_prepared();
     connection_->enlarge_cache(cache_bytes_);
     apply_settings();
+    apply_foreign_keys();
   }
   return plan_afresh();
 }
