@@ -58,7 +58,8 @@ def test_new_cluster_replays_the_archive_up_to_its_time(start, backups, bucket):
 def test_archive_with_results_of_like_on_blobs_is_sound_at_both_levels(start, backups, home):
     flags = backups.backup(directory(home / "b"), **ARCHIVED)
     node = start(*flags, "-cluster-level-max", "8")
-    archive(node, TABLE, "CREATE INDEX kept ON t(v GLOB 'k*')", "INSERT INTO t(v) VALUES(CAST('keep' AS BLOB))")
+    archive(node, TABLE, "CREATE INDEX kept ON t(v GLOB 'k*')",
+            "INSERT INTO t(v) VALUES(CAST('keep' AS BLOB))")
     assert tool("verify", flags[1]).returncode == 0
     node.flags = flags
     node.restart()

@@ -21,7 +21,8 @@ def refuses_orphans(node):
 def hand_over(nodes, to):
     target = {"id": to.flags[1]}
     headers = {"Content-Type": "application/json"}
-    eventually(lambda: nodes.leader() is to or to.client.send("POST", "/leader?wait", target, headers).status == 200)
+    eventually(lambda: nodes.leader() is to
+               or to.client.send("POST", "/leader?wait", target, headers).status == 200)
     eventually(lambda: nodes.leader() is to)
 
 
@@ -91,8 +92,8 @@ def test_libsql_enforces_them_in_a_new_cluster_and_other_routes_do_not(make_memb
 @pytest.mark.parametrize("statements", [
     ["CREATE TABLE new(id INTEGER PRIMARY KEY)", "INSERT INTO new SELECT * FROM users", "DROP TABLE users",
      "ALTER TABLE new RENAME TO users"],
-    ["PRAGMA legacy_alter_table=ON; ALTER TABLE users RENAME TO old", SCHEMA[0], "INSERT INTO users SELECT * FROM old",
-     "DROP TABLE old"]])
+    ["PRAGMA legacy_alter_table=ON; ALTER TABLE users RENAME TO old", SCHEMA[0],
+     "INSERT INTO users SELECT * FROM old", "DROP TABLE old"]])
 def test_libsql_rebuilds_a_table_without_a_pragma_and_keeps_the_children(start_node, statements):
     node = start_node()
     node.client.must(*SCHEMA)

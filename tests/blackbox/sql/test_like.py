@@ -39,7 +39,8 @@ def check(node, results):
 
 
 @pytest.mark.parametrize(("flags", "ids"), [((), [1, 2]), (HELD, [2])])
-@pytest.mark.parametrize("condition", ["LIKE 'keep%'", "GLOB 'keep*'", "LIKE CAST('keep%' AS BLOB) OR id = 2"])
+@pytest.mark.parametrize("condition",
+                         ["LIKE 'keep%'", "GLOB 'keep*'", "LIKE CAST('keep%' AS BLOB) OR id = 2"])
 @pytest.mark.parametrize("collation", ["BINARY", "NOCASE"])
 def test_reads_and_writes_agree_with_and_without_an_index(start_node, flags, ids, condition, collation):
     client = start_node(*flags).client
@@ -80,7 +81,8 @@ def test_members_stay_equal_through_the_raise_and_a_crash(make_member):
     assert scrub(nodes.leader()) == NOTHING
 
 
-@pytest.mark.parametrize(("source", "target", "results"), [(HELD, (), NEW), ((), HELD, OLD), (HELD, HELD, OLD)])
+@pytest.mark.parametrize(("source", "target", "results"),
+                         [(HELD, (), NEW), ((), HELD, OLD), (HELD, HELD, OLD)])
 def test_loaded_file_gets_the_results_of_the_clusters_level(start_node, source, target, results):
     old = start_node(*source)
     old.client.must(*SCHEMA)
