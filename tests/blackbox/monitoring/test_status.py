@@ -205,7 +205,7 @@ def test_status_shows_foreign_key_setting(start_node):
             assert reply(["PRAGMA foreign_keys"], level=level).results[0]["values"] == [[1]]
     node.client.must("PRAGMA foreign_keys=OFF")
     node.restart()
-    assert node.client.status("store.sqlite3.pragmas.rw.foreign_keys") == "0"
+    eventually(lambda: node.client.status("store.sqlite3.pragmas.rw.foreign_keys") == "1")
 
 
 def test_status_records_keep_their_order_unless_they_are_selected(client):

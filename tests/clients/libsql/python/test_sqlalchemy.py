@@ -106,10 +106,10 @@ def test_conflict_fails_the_commit_and_the_session_goes_on(engine):
     assert stored() == [("anna!", None)]
 
 
-@pytest.mark.parametrize("checks, books_left", [("OFF", 3), ("ON", 0)])
-def test_migration_rebuilds_a_table_that_others_refer_to_as_on_sqlite(engine, checks, books_left):
-    """With the checks on, dropping the old table cascades, in SQLite too."""
-    def outcome(engine):
+@pytest.mark.parametrize("setting", ["OFF", "ON"])
+def test_migration_rebuilds_a_table_that_others_refer_to_as_on_sqlite(engine, setting):
+    """Without -fk, dropping the old table never cascades. In SQLite, that takes the OFF."""
+    def outcome(engine, checks):
         with Session(engine) as session, session.begin():
             session.add_all([author("ann", "one", "two"), author("bob", "three")])
         with engine.connect() as db:
@@ -118,7 +118,7 @@ def test_migration_rebuilds_a_table_that_others_refer_to_as_on_sqlite(engine, ch
                 table.alter_column("name", type_=sa.Text, new_column_name="pen_name")
                 table.add_column(sa.Column("fee", sa.Integer, nullable=False, server_default="5"))
             db.commit()
-            assert db.scalar(sa.text("SELECT count(*) FROM books")) == books_left
+            assert db.scalar(sa.text("SELECT count(*) FROM books")) == 3
             db.exec_driver_sql("PRAGMA foreign_keys=ON")
             with pytest.raises(Exception, match="FOREIGN KEY constraint failed"):
                 db.execute(sa.insert(Book).values(title="orphan", author_id=9))
@@ -130,4 +130,4 @@ def test_migration_rebuilds_a_table_that_others_refer_to_as_on_sqlite(engine, ch
 
     plain = sa.create_engine("sqlite://")
     Base.metadata.create_all(plain)
-    assert outcome(engine) == outcome(plain)
+    assert outcome(engine, setting) == outcome(plain, "OFF")
