@@ -171,7 +171,9 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   const snapshot::View::State& state = view_->state();
   vfs_.show(view_.get());
   is_broken_ = true;
-  Status ready = must_connect_for(*view_) ? connect() : Status();
+  const bool must_connect =
+      must_connect_for(*view_) || writer_->shared_foreign_keys() != state.foreign_keys;
+  Status ready = must_connect ? connect({{}, state.foreign_keys}) : Status();
   if (ready.ok()) {
     ready = writer_->set_up_for(
         {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
@@ -186,8 +188,6 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   }
   writer_->begin_own_session(session, {.native = record.flags().native, .replayed = true});
   sqlite::Connection& connection = writer_->connection();
-  // This writer does not know what a client's PRAGMA has set for the cluster.
-  connection.authorizer().rules().shared_foreign_keys = state.foreign_keys;
   sqlite::Error error;
   if (std::exchange(reads_only_, reads_only) != reads_only) {
     error = connection.execute(reads_only ? "PRAGMA query_only=ON" : "PRAGMA query_only=OFF");

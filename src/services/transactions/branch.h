@@ -106,7 +106,7 @@ class Branch {
   enum class Excess : std::uint8_t { kNone, kOwn, kOfNode };
 
   [[nodiscard]] bool must_connect_for(const snapshot::View& view) const;
-  Status connect(const execution::SessionState& session = {});
+  Status connect(const execution::SessionState& session);
   // The part of dry_run() that uses the connection.
   Status apply(BytesView request, const Watch& watch, MemoryScope& memory, DryRunReply& reply);
   Status run_statement(const command::RequestReader& reader, Record& record,
