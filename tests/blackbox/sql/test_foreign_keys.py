@@ -108,6 +108,29 @@ def test_libsql_rebuilds_a_table_without_a_pragma_and_keeps_the_children(start_n
         assert node.client.value("SELECT count(*) FROM messages") == 0
 
 
+def test_libsql_suspends_them_with_off_inside_a_transaction(start_node):
+    node = start_node()
+    node.client.must(*SCHEMA)
+    stream = Stream(node)
+    ways = [lambda *sql: stream.must("BEGIN", *sql, "COMMIT"), lambda *sql: stream.result(atomic(*sql))]
+    for run in ways:
+        assert children_after_a_delete(lambda delete, run=run: run(OFF, delete, ON), node) == 1
+        assert children_after_a_delete(lambda delete, run=run: run(OFF, ON, delete), node) == 0
+        run(OFF)
+        assert children_after_a_delete(run, node) == 0
+
+
+def test_transaction_sees_what_its_drop_does_after_a_pragma_for_the_whole_cluster(start_node):
+    node = start_node()
+    node.client.must(*SCHEMA, "INSERT INTO users VALUES(1)", "INSERT INTO messages VALUES(1)")
+    stream = Stream(node)
+    for pragma, children in (OFF, 1), (ON, 0), (OFF, 1):
+        node.client.must(pragma)
+        stream.must("BEGIN", "DROP TABLE users")
+        assert stream.rows("SELECT count(*) FROM messages") == [[children]]
+        stream.must("ROLLBACK")
+
+
 def test_libsql_follows_the_flag_in_an_upgraded_cluster(start_node):
     node = start_node("-cluster-level-max", "8")
     node.client.must(*SCHEMA)

@@ -8,7 +8,8 @@
 // still has the name that it was created with. So at such a moment, DROP TABLE keeps the children even after an ON.
 // But the client has asked for foreign keys, so the commit fails unless these rows have a parent again.
 //
-// A connection may also act as if each of its transactions had begun with an OFF that no ON ends.
+// A connection may also act as if each of its transactions had begun with an OFF that no ON ends. An actual OFF
+// then suspends foreign keys for all statements, until an ON or the end of the transaction.
 //
 // Any change of a rule changes how entries are applied, and needs a cluster level.
 #ifndef SQLITE_VERSION
@@ -19,7 +20,7 @@ struct SrcList;
 struct Table;
 
 // The values of sqlite3.mLatePragma.
-enum { kNoLatePragma, kIsSwitchedOff, kIsOnAgain };
+enum { kNoLatePragma, kIsSwitchedOff, kIsOnAgain, kIsSuspended };
 
 static int is_off_for_schema(const struct sqlite3 *);
 static void note_late_pragma(struct sqlite3 *, int is_on);
@@ -46,7 +47,18 @@ static int is_new_table(const sqlite3 *db, const char *name) {
   return sqlite3VListNameToNum(db->pCreatedWhileOn, name, sqlite3Strlen30(name));
 }
 
+static void suspend_foreign_keys(sqlite3 *db) {
+  if ((db->flags & SQLITE_ForeignKeys) == 0) return;
+  db->flags &= ~(u64)SQLITE_ForeignKeys;
+  db->mLatePragma = kIsSuspended;
+  sqlite3ExpirePreparedStatements(db, 1);
+}
+
 static void note_late_pragma(sqlite3 *db, int is_on) {
+  if (db->bHonorsLatePragma == kRqliteAssumeLatePragma) {
+    is_on ? end_late_pragma(db) : suspend_foreign_keys(db);
+    return;
+  }
   if (is_on && db->mLatePragma != kIsSwitchedOff) return;
   db->mLatePragma = is_on ? kIsOnAgain : kIsSwitchedOff;
   forget_new_tables(db);
@@ -91,7 +103,7 @@ static void delete_before_drop(Parse *parse, SrcList *name, Table *table) {
 }
 
 static int note_dropped_table(sqlite3 *db, int schema, const char *name) {
-  if (db->mLatePragma != kIsOnAgain || is_off_for_schema(db) || schema != 0) return SQLITE_OK;
+  if (db->mLatePragma != kIsOnAgain || schema != 0) return SQLITE_OK;
   const Table *table = sqlite3FindTable(db, name, "main");
   if (table == nullptr || !drop_keeps_children(db, table)) return SQLITE_OK;
   char *before = db->zDroppedWhileOn;
@@ -123,6 +135,7 @@ static int find_orphans(sqlite3 *db) {
 
 static void end_late_pragma(sqlite3 *db) {
   if (db->mLatePragma == kNoLatePragma) return;
+  if (db->mLatePragma == kIsSuspended) db->flags |= SQLITE_ForeignKeys;
   db->mLatePragma = kNoLatePragma;
   forget_new_tables(db);
   sqlite3_free(db->zDroppedWhileOn);
