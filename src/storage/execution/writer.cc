@@ -121,7 +121,10 @@ Result<Writer*> Writer::for_preflights() {
 }
 
 void Writer::set_cache_bytes(std::uint64_t bytes) {
+  // Enough for the few thousand rows that a job deletes at once.
+  constexpr std::uint64_t kJournalBytesMax = 8 << 20;
   cache_bytes_ = bytes;
+  vfs_.keep_journal_in_memory(std::min(bytes / 2, kJournalBytesMax));
   if (connection_) connection_->enlarge_cache(bytes);
   if (preflights_) preflights_->set_cache_bytes(bytes);
 }

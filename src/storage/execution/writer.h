@@ -150,7 +150,7 @@ class Writer {
   [[nodiscard]] RunningRequest& running() { return *running_; }
 
   // Lets the page cache grow to `bytes`, on all later connections too, and frees what is beyond.
-  // See sqlite::Connection::enlarge_cache().
+  // See sqlite::Connection::enlarge_cache(). The sqlite::StatementJournal gets a buffer to match.
   void set_cache_bytes(std::uint64_t bytes);
 
   // A number that grows whenever the schema or its statistics may have changed.

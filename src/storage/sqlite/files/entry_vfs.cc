@@ -19,6 +19,7 @@
 #include "common/base/check.h"
 #include "common/base/spare_space.h"
 #include "common/base/transient_files.h"
+#include "storage/sqlite/files/statement_journal.h"
 #include "storage/sqlite/randomness.h"
 
 namespace rqlite::sqlite {
@@ -68,6 +69,7 @@ struct EntryVfs::State {
   bool gathers_frames = false;
   std::string piece;  // frames that are not written yet
   std::int64_t piece_offset = 0;
+  StatementJournal journal;
   bool leaves_read_marks = false;
   int refused_marks = 0;  // since the connection last got a read lock
 
@@ -203,6 +205,8 @@ EntryVfs::EntryVfs(const char* base) : state_(std::make_unique<State>()) {
       file->pMethods = nullptr;
       return SQLITE_IOERR;
     }
+    if ((flags & SQLITE_OPEN_SUBJOURNAL) != 0 && state->journal.open(file, vfs, flags))
+      return SQLITE_OK;
     const RandomnessScope own({});  // names of temporary files must differ
     const int code = state->base->xOpen(state->base, path, file, flags, out_flags);
     if (code == SQLITE_OK) file->pMethods = state->watched(file->pMethods, role_of(flags));
@@ -236,6 +240,10 @@ void EntryVfs::refuse_writes_while(std::function<bool()> condition) {
 void EntryVfs::gather_frames(bool is_on) {
   state_->gathers_frames = is_on;
   state_->piece.clear();
+}
+
+void EntryVfs::keep_journal_in_memory(std::size_t bytes_max) {
+  state_->journal.set_bytes_max(bytes_max);
 }
 
 std::int64_t EntryVfs::wal_end() const { return state_->wal_end; }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -46,6 +47,9 @@ class EntryVfs {
   // takes a tenth of the time. Only for a COMMIT that is rolled back if it fails: a write may
   // return the error of earlier frames, and turning this off drops those that wait.
   void gather_frames(bool is_on);
+
+  // See StatementJournal::set_bytes_max(). At first it is 0.
+  void keep_journal_in_memory(std::size_t bytes_max);
 
   // How far writes to the WAL have reached, or tried to, since it last restarted.
   [[nodiscard]] std::int64_t wal_end() const;
