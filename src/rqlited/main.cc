@@ -17,6 +17,8 @@
 #include "common/base/file_system.h"
 #include "common/base/fold.h"
 #include "common/base/log.h"
+#include "common/base/log_queue.h"
+#include "common/base/memory_limit.h"
 #include "common/base/secrets.h"
 #include "common/base/text.h"
 #include "rqlited/check_command.h"
@@ -157,6 +159,8 @@ void tune_allocator() {
   // The heap grows in larger steps and is kept. By default, each batch of writes allocates anew.
   mallopt(M_TOP_PAD, 1 << 20);
   mallopt(M_TRIM_THRESHOLD, 4 << 20);
+  // A ulimit goes on counting what the heap of each thread has once had.
+  if (memory_limit_counts_untouched() && memory_limit() <= 1 << 30) mallopt(M_ARENA_MAX, 1);
 }
 
 int run(const std::vector<std::string>& arguments) {
@@ -180,6 +184,7 @@ int run(const std::vector<std::string>& arguments) {
     return line.exit_code;
   }
   const sigset_t all_signals = block_hangup_too(signals, line.options);
+  log_through_queue();
   say_hello(arguments, line);
   if (const Status usable = check_otlp_settings(line.options, system_clock()); !usable.ok()) {
     say_failed(usable);

@@ -28,6 +28,8 @@
 
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
+#include "common/base/log_queue.h"
+#include "common/base/processor_limit.h"
 #include "common/base/secrets.h"
 #include "common/json/dates.h"
 #include "common/json/json_tree.h"
@@ -213,7 +215,7 @@ void ProcessStatus::add_to(JsonTree& tree) const {
   JsonTree& runtime = tree["runtime"];
   runtime["GOOS"] = "linux";
   runtime["GOARCH"] = architecture();
-  runtime["GOMAXPROCS"] = std::thread::hardware_concurrency();
+  runtime["GOMAXPROCS"] = processor_limit();
   runtime["num_cpu"] = std::thread::hardware_concurrency();
   runtime["num_goroutine"] = threads();
   runtime["version"] = "c++23";
@@ -228,6 +230,9 @@ void ProcessStatus::add_to(monitoring::DebugVars& vars) const {
 void ProcessStatus::add_to(monitoring::MetricsText& text) const {
   text.gauge("rqlite_build_info", "Version and commit of the running server; always 1.");
   text.sample(1, fmt::format("version=\"{}\",commit=\"{}\"", kVersion, kCommit));
+  text.counter("rqlite_log_lines_dropped_total",
+               "Lines of this node's log that were dropped, because its reader had stalled.",
+               dropped_log_lines());
   // Names and meanings are those of Prometheus's client libraries.
   text.gauge("process_start_time_seconds", "Unix time at which the process started.",
              std::chrono::duration<double>(started_at_.time_since_epoch()).count());

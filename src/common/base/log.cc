@@ -1,35 +1,66 @@
 #include "common/base/log.h"
 
-#include <spdlog/sinks/stdout_sinks.h>
-#include <spdlog/spdlog.h>
+#include <spdlog/pattern_formatter.h>
+#include <unistd.h>
 
-#include <memory>
+#include <atomic>
+#include <cerrno>
 #include <string>
 
+#include "common/base/log_queue.h"
+#include "common/base/mutex.h"
 #include "common/base/secrets.h"
 
 namespace rqlite {
 namespace {
 
-// One sink for every component, so that lines never mix.
-spdlog::sinks::stderr_sink_mt& sink() {
-  static const auto instance = [] {
-    auto made = std::make_shared<spdlog::sinks::stderr_sink_mt>();
-    made->set_pattern("[%n] %Y/%m/%d %H:%M:%S %v");
-    return made;
-  }();
-  return *instance;
+// Never destroyed, because its thread may be blocked when the process exits.
+std::atomic<LogQueue*> log_queue{nullptr};
+
+std::string line_of(Severity severity, std::string_view component, std::string_view text) {
+  // Here, so that no caller has to: errors name the URLs that failed, for example.
+  std::string shown = without_secrets(text);
+  if (severity == Severity::kWarning) shown.insert(0, "WARNING: ");
+  spdlog::memory_buf_t line;
+  spdlog::pattern_formatter("[%n] %Y/%m/%d %H:%M:%S %v")
+      .format({spdlog::string_view_t(component.data(), component.size()), spdlog::level::info,
+               spdlog::string_view_t(shown.data(), shown.size())},
+              line);
+  return {line.data(), line.size()};
+}
+
+// Not with stdio, whose lock would hold up an exit.
+void write_lines(std::string_view lines) {
+  static Mutex mutex;  // so that lines never mix
+  MutexLock lock(mutex);
+  while (!lines.empty()) {
+    const ssize_t written = ::write(STDERR_FILENO, lines.data(), lines.size());
+    if (written < 0 && errno != EINTR) return;  // there is nobody to tell
+    if (written > 0) lines.remove_prefix(static_cast<std::size_t>(written));
+  }
+}
+
+std::string note_of_dropped_lines(std::uint64_t count) {
+  return line_of(
+      Severity::kWarning, "rqlited",
+      fmt::format("{} lines of this log are missing, because its reader stalled", count));
 }
 
 }  // namespace
 
 void log_line(Severity severity, std::string_view component, std::string_view text) {
-  // Here, so that no caller has to: errors name the URLs that failed, for example.
-  std::string shown = without_secrets(text);
-  if (severity == Severity::kWarning) shown.insert(0, "WARNING: ");
-  sink().log(spdlog::details::log_msg(spdlog::string_view_t(component.data(), component.size()),
-                                      spdlog::level::info,
-                                      spdlog::string_view_t(shown.data(), shown.size())));
+  const std::string line = line_of(severity, component, text);
+  LogQueue* const queue = log_queue;
+  queue == nullptr ? write_lines(line) : queue->add(line);
+}
+
+void log_through_queue() {
+  log_queue = new LogQueue({.write = write_lines, .note_of_dropped = note_of_dropped_lines});
+}
+
+std::uint64_t dropped_log_lines() {
+  LogQueue* const queue = log_queue;
+  return queue == nullptr ? 0 : queue->dropped_lines();
 }
 
 }  // namespace rqlite

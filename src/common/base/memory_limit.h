@@ -12,6 +12,9 @@ std::uint64_t memory_limit();
 // touched, such as the spare capacity of a buffer.
 bool memory_limit_counts_untouched();
 
+// RLIMIT_AS, which alone counts the stacks of threads in full; UINT64_MAX if it is not set.
+std::uint64_t address_space_limit();
+
 // The bytes that the two rlimits still let this process allocate; UINT64_MAX if neither is set.
 // Memory that one thread has freed may stay reserved for it, and is not among them.
 std::uint64_t allocatable_bytes();

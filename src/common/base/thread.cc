@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 
 #include <cstddef>
@@ -29,6 +30,27 @@ void raise_default_stack_size() {
   pthread_attr_destroy(&attributes);
 }
 
+// RLIMIT_DATA counts the whole stack of each thread, so a small node's stacks would take most of
+// its memory. But it leaves out what is mapped as a stack that grows, as that of the main thread
+// is. So this maps the unused part of the calling thread's stack again, in that way.
+void exempt_stack_from_data_limit() {
+  constexpr std::size_t kBytesInUse = 64 << 10;  // by the calls below, and a multiple of each page
+  rlimit limit{};
+  if (getrlimit(RLIMIT_DATA, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return;
+  pthread_attr_t attributes;
+  if (pthread_getattr_np(pthread_self(), &attributes) != 0) return;
+  void* lowest = nullptr;  // above the guard page
+  std::size_t size = 0;
+  pthread_attr_getstack(&attributes, &lowest, &size);
+  pthread_attr_destroy(&attributes);
+  const auto unused = static_cast<std::size_t>(static_cast<char*>(__builtin_frame_address(0)) -
+                                               static_cast<char*>(lowest));
+  const void* const mapped =
+      mmap(lowest, (unused / kBytesInUse - 1) * kBytesInUse, PROT_READ | PROT_WRITE,
+           MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_STACK | MAP_GROWSDOWN, -1, 0);
+  CHECK(mapped == lowest);
+}
+
 }  // namespace
 
 Thread::Thread(std::string name, std::function<void()> body) {
@@ -50,6 +72,7 @@ std::optional<Thread> Thread::try_start(std::string name, std::function<void()> 
   try {
     std::thread thread([name = std::move(name), body = std::move(body)] {
       pthread_setname_np(pthread_self(), name.c_str());
+      exempt_stack_from_data_limit();
       body();
     });
     started.emplace().thread_ = std::move(thread);

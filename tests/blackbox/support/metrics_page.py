@@ -39,7 +39,7 @@ SECTIONS = [
     ("Reloaded files", r"rqlite_file_", "Only with `-auth`, `-auth-jwt-key-file` or `-jobs`."),
     ("TLS", r"rqlite_(http|node)_tls_",
      "`rqlite_http_…` only with `-http-cert`, and `rqlite_node_…` only with `-node-cert`."),
-    ("Process", r"process_|rqlite_(build|time)_", ""),
+    ("Process", r"process_|rqlite_(build|log|time)_", ""),
 ]
 # The values of these labels depend on the installation. Those of the others are listed.
 VARIABLE_LABELS = {"node", "version", "commit", "name", "flag"}
