@@ -12,6 +12,7 @@
 #include "tools/shell/commands.h"
 #include "tools/shell/download.h"
 #include "tools/shell/json_document.h"
+#include "tools/shell/large_dump.h"
 #include "tools/shell/session.h"
 #include "tools/shell/statement_input.h"
 #include "tools/shell/words.h"
@@ -31,8 +32,7 @@ struct InputFile {
   Bytes end;    // its last bytes
 };
 
-Result<InputFile> open_input(const std::string& path) {
-  Result<std::unique_ptr<File>> file = posix_file_system().open(path, FileSystem::Open::kReadOnly);
+Result<InputFile> input_from(Result<std::unique_ptr<File>> file) {
   if (!file.ok()) return file.error();
   const Result<std::uint64_t> size = (*file)->size();
   if (!size.ok()) return size.error();
@@ -45,6 +45,10 @@ Result<InputFile> open_input(const std::string& path) {
       input.file->read(*size - input.end.size(), input.end.data(), input.end.size());
   if (!last.ok()) return last.error();
   return input;
+}
+
+Result<InputFile> open_input(const std::string& path) {
+  return input_from(posix_file_system().open(path, FileSystem::Open::kReadOnly));
 }
 
 // Posts the file, followed by `tail`, and shows the progress.
@@ -94,6 +98,23 @@ std::string restore_setting(JsonView state, const InputFile& input) {
   std::string utf16;
   for (const char c : sql) utf16 += is_little ? std::string{c, '\0'} : std::string{'\0', c};
   return utf16;
+}
+
+Status check_that_database_is_empty(Session& session) {
+  const Result<output::SqlResponse> found = session.query(
+      "SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\' LIMIT 1");
+  if (!found.ok()) return found.error();
+  if (found->results.front().rows() == 0) return {};
+  return invalid("that would replace the node's database, which is not empty");
+}
+
+// The database file that has the same effect as the dump at `path`.
+Result<InputFile> database_in_place_of(Session& session, const std::string& path) {
+  RETURN_IF_ERROR(check_that_database_is_empty(session));
+  Result<InputFile> database =
+      input_from(database_from_dump(path, [&session] { return session.is_interrupted(); }));
+  if (database.ok()) RETURN_IF_ERROR(check_that_database_is_empty(session));  // it has taken long
+  return database;
 }
 
 // Runs the lines of a file, up to one that would leave the shell.
@@ -180,7 +201,7 @@ Status restore_from(Session& session, const std::string& argument) {
   const Result<InputFile> input = open_input(path);
   if (!input.ok()) return input.error();
   if (age::is_encrypted(input->start)) return invalid(std::string(age::kDecryptFirst));
-  const bool is_database = input->start.starts_with("SQLite format");
+  bool is_database = input->start.starts_with("SQLite format");
   if (is_database) RETURN_IF_ERROR(check_that_file_is_whole(path));
   const Result<JsonDocument> state = state_of_node(session);
   if (!state.ok()) return state.error();
@@ -189,10 +210,19 @@ Status restore_from(Session& session, const std::string& argument) {
                                         : send_file(session, "db/load?raft_index=", "text/plain",
                                                     *input, restore_setting(*state, *input));
   if (!response.ok()) return response.error();
+  std::string advice;
+  if (!is_database && response->status == kContentTooLarge) {
+    const Result<InputFile> database = database_in_place_of(session, path);
+    is_database = database.ok();
+    if (is_database) response = send_file(session, "db/load", kBinaryType, *database);
+    if (!is_database)
+      advice = ". Nor can it be sent as a database file: " + database.error().text();
+    if (!response.ok()) return response.error();
+  }
   if (response->status != 200) {
     if (response->status == kContentTooLarge) {
       session.fail_at_exit();
-      session.console().advise(trimmed(response->body));
+      session.console().advise(std::string(trimmed(response->body)) + advice);
     } else {
       session.console().explain(response->body);
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <vector>
@@ -67,8 +68,8 @@ bool is_lost_in_dump(std::string_view sql, bool has_edited_schema) {
 }
 
 // Returns the statements that the real database must run before the dump.
-Result<std::string> run(const std::string& sql, const std::string& path,
-                        const Extensions& extensions, const DumpLimits& limits) {
+Result<std::string> run(std::string_view sql, const std::string& path, const Extensions& extensions,
+                        const DumpLimits& limits) {
   bool edits_schema = false;
   sqlite3* opened = nullptr;
   const int code =
@@ -182,6 +183,18 @@ std::optional<std::string> first_table_with_filled_shadows(std::string_view sql)
     if (found != owners.end()) return found->second;
   }
   return std::nullopt;
+}
+
+bool is_dump(std::string_view sql) {
+  sql::StatementReader reader(sql);
+  return std::ranges::all_of(sql::split_statements(kDumpStart), [&reader](std::string_view start) {
+    const auto next = reader.next();
+    return next && next->text == start;
+  });
+}
+
+Status run_dump(std::string_view sql, const std::string& path, const DumpLimits& limits) {
+  return run(sql, path, {}, limits).status();
 }
 
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,

@@ -36,4 +36,9 @@ struct DumpLimits {
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,
                                        const Extensions& extensions, const DumpLimits& limits);
 
+// Whether `sql` begins as the dumps of this server, of rqlite and of the sqlite3 shell do.
+bool is_dump(std::string_view sql);
+// Only runs the dump, in the empty database at `path`. It fails as rewrite_shell_dump() does.
+Status run_dump(std::string_view sql, const std::string& path, const DumpLimits& limits);
+
 }  // namespace rqlite::sqlite
