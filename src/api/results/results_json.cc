@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <new>
 #include <numeric>
 #include <tuple>
 #include <utility>
@@ -169,10 +170,16 @@ void ResultsJson::plan_objects() {
 }
 
 void ResultsJson::add_row(std::span<const sqlite::ValueView> values) {
-  if (format_.associative) {
-    add_object_row(values);
-  } else {
-    add_array_row(values);
+  const std::size_t before = json_.size();
+  try {
+    if (format_.associative) {
+      add_object_row(values);
+    } else {
+      add_array_row(values);
+    }
+  } catch (const std::bad_alloc&) {
+    json_.resize(before);  // so that an error can follow the earlier rows
+    throw;
   }
   rows_++;
 }
@@ -255,7 +262,9 @@ Bytes ResultsJson::take() {
   const char last = json_.back();
   json_.pop_back();
   Bytes next;
-  next.reserve(json_.size() + json_.size() / 8);  // the next piece is usually as large
+  // The next piece is usually as large, unless this one has a large value.
+  constexpr std::size_t kUsualPieceBytesMax = 1 << 20;
+  next.reserve(std::min(json_.size() + json_.size() / 8, kUsualPieceBytesMax));
   next += last;
   return shaped(std::exchange(json_, std::move(next)));
 }

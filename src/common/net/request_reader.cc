@@ -4,6 +4,7 @@
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/field.hpp>
 #include <boost/beast/http/rfc7230.hpp>
+#include <new>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -135,6 +136,8 @@ boost::system::error_code RequestReader::feed() {
   } catch (const std::length_error&) {
     // Beast throws this for a header of more than 64 KiB.
     error = Error::header_limit;
+  } catch (const std::bad_alloc&) {
+    error = Error::bad_alloc;
   }
   return error;
 }
@@ -216,6 +219,7 @@ RequestReader::Event RequestReader::refuse(const Refusal& refusal) {
 
 RequestReader::Event RequestReader::refuse_for(const boost::system::error_code& error) {
   if (error == Error::header_limit) return refuse(kHeadTooLarge);
+  if (error == Error::bad_alloc) return refuse(kNoMemory);
   if (error == Error::bad_version && names_a_version(buffer_)) {
     return refuse({505, "HTTP Version Not Supported: unsupported protocol version",
                    "505 HTTP Version Not Supported: unsupported protocol version"});

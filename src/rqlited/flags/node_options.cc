@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
-#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -11,12 +10,14 @@
 #include "api/auth/bcrypt.h"
 #include "api/auth/credentials_file.h"
 #include "api/http/origin_policy.h"
+#include "api/http/request_cost.h"
 #include "api/http/request_memory.h"
 #include "common/base/base64.h"
 #include "common/base/duration.h"
 #include "common/base/file_system.h"
 #include "common/base/log.h"
 #include "common/base/memory_limit.h"
+#include "common/base/processor_limit.h"
 #include "common/base/text_encoding.h"
 #include "rqlited/start/other_release.h"
 #include "rqlited/version.h"
@@ -99,19 +100,23 @@ constexpr std::uint64_t kRequestMemoryMax = std::uint64_t{4} << 30;  // unless a
 
 std::size_t http_threads() {
   // Leave cores for Raft and apply. One HTTP thread handles more writes than both can store.
-  return std::max(1u, std::thread::hardware_concurrency() / 2);
+  return std::max(1u, processor_limit() / 2);
 }
 
-// The memory from which clients get their shares. `ulimit` also counts the whole stack of each
+// The memory from which clients get their shares. `ulimit -v` also counts the whole stack of each
 // thread, which is most of a small node's limit.
 std::uint64_t usable_memory_bytes() {
   constexpr std::uint64_t kStackBytes = 8 << 20;
   // Beside the two lanes of each HTTP thread. Four readers are among them.
-  constexpr std::uint64_t kOtherThreads = 26;
-  const std::uint64_t limit = memory_limit();
-  if (!memory_limit_counts_untouched()) return limit;
+  constexpr std::uint64_t kOtherThreads = 27;
+  const std::uint64_t limit = address_space_limit();
   const std::uint64_t stacks = kStackBytes * (kOtherThreads + 2 * http_threads());
-  return std::max(limit - std::min(limit, stacks), limit / 8);
+  return std::min(memory_limit(), std::max(limit - std::min(limit, stacks), limit / 8));
+}
+
+// A request that is alone leaves a quarter to caches, stacks and small requests.
+std::uint64_t memory_for_one_request(const Options& options) {
+  return std::max(options.request_memory, memory_limit() / 4 * 3);
 }
 
 // No budget counts a connection's buffer, or a request below MemoryBudget::kCountedBodyBytes. So
@@ -172,9 +177,8 @@ http::LocalNode::Options api_options(const Options& options, const OpenFiles& sh
   api.copies = options.vacuum_into_dir;
   api.database = options.database;
   api.level_max = options.held(command::kLevelMax);
-  // A request that is alone leaves a quarter to caches, stacks and small requests.
-  api.memory = {&budget, std::max(options.request_memory, memory_limit() / 4 * 3),
-                memory_limit_counts_untouched(), allocatable_bytes};
+  api.memory = {&budget, memory_for_one_request(options), memory_limit_counts_untouched(),
+                allocatable_bytes};
   api.websockets = {.open_max = client_connections_max(shares) / 2, .budget = &budget};
   api.identity = {(options.http_cert.empty() ? "http://" : "https://") + options.http_adv_addr,
                   kVersion};
@@ -188,6 +192,11 @@ net::Server::Options server_options(const Options& options, const OpenFiles& sha
   http.threads = http_threads();
   http.budget = &budget;
   http.limits.connections_max = client_connections_max(shares);
+  // No larger body is admitted. One that comes in chunks must be refused before it is whole.
+  const http::RequestCost cheapest(http::RequestCost::Form::kSql, 0,
+                                   memory_limit_counts_untouched());
+  http.limits.body_bytes_max =
+      std::min(http.limits.body_bytes_max, memory_for_one_request(options) / cheapest.of_size(1));
   http.headers = http_headers(options);
   http.reflected_origins = reflected_origins(options);
   return http;

@@ -1,9 +1,14 @@
 #include "storage/execution/query_runner.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <new>
 
+#include "common/base/file_system.h"
+#include "common/base/memory_limit.h"
 #include "common/base/text.h"
 #include "common/sql/shape.h"
 #include "storage/command/command.h"
@@ -42,6 +47,25 @@ constexpr std::chrono::microseconds kShortTimeMax{2000};
 constexpr std::size_t kSmallBytes = 256 * 1024;
 // A slower read must not keep one of the last readers.
 constexpr std::chrono::milliseconds kSmallTimeMax{100};
+
+// A row is in memory about four times: in SQLite, and as a text that grows.
+std::uint64_t row_bytes_max() {
+  static const std::uint64_t kBytes = memory_limit() / 4;
+  return kBytes;
+}
+
+// Other threads would then find no memory.
+bool would_exhaust_ulimit(std::uint64_t bytes) {
+  constexpr std::uint64_t kUsualBytesMax = kMemoryReserveBytes / 8;  // as for a sort
+  return bytes > kUsualBytesMax && bytes > spare_memory_bytes();
+}
+
+Status too_large_for_memory() {
+  return {Code::kTooLarge,
+          fmt::format("a value or a row of the result does not fit into this node's memory, which "
+                      "allows {} at most: select it as several rows",
+                      format_bytes(row_bytes_max()))};
+}
 
 // Shows a request its own session while this object exists.
 class SessionScope {
@@ -118,7 +142,7 @@ class QueryRunner::Watch {
   const TimePoint start_ = runner_.clock_.now();
   int count_ = 0;
   const sqlite::AllocationGuard guard_{
-      [this](std::size_t bytes) { return runner_.reserve(bytes); }};
+      [this](std::size_t bytes) { return runner_.may_allocate(bytes); }};
 };
 
 Status QueryRunner::run(const Query& query, TimePoint deadline, QuerySink& sink,
@@ -150,10 +174,26 @@ bool QueryRunner::run_if_short(const Query& query, TimePoint deadline, QuerySink
 
 bool QueryRunner::reserve(std::size_t bytes) {
   const auto gives_up = [this] { return watch_->expired(); };
-  if (bytes_max_ || (memory_ != nullptr && !memory_->wait_to_hold(bytes, gives_up))) {
+  has_large_value_ = true;
+  // A value that grows, as in group_concat(), has up to as much again to spare.
+  if (bytes > 2 * row_bytes_max() && !bytes_max_) exceeds_memory_ = true;
+  if (bytes_max_ || exceeds_memory_ ||
+      (memory_ != nullptr && !memory_->wait_to_hold(bytes, gives_up))) {
     lacks_memory_ = true;
   }
   return !lacks_memory_;
+}
+
+bool QueryRunner::may_allocate(std::size_t bytes) {
+  if (!reserve(bytes)) return false;
+  if (would_exhaust_ulimit(bytes)) exceeds_memory_ = lacks_memory_ = true;
+  return !lacks_memory_;
+}
+
+bool QueryRunner::may_send_row() const {
+  std::uint64_t bytes = 0;
+  for (const sqlite::ValueView& value : row_) bytes += value.bytes.size();
+  return bytes <= row_bytes_max() && !would_exhaust_ulimit(2 * bytes);
 }
 
 Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySink& sink) {
@@ -209,6 +249,11 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
       too_long_ = true;
       break;
     }
+    if (exceeds_memory_) {
+      counts_.query_errors++;
+      sink.failed(too_large_for_memory().text(), {});
+      break;  // SQLite may have ended the transaction
+    }
     if (lacks_memory_) error = {Fault::kInterrupt, kTimedOut};  // it has given up waiting
     // The alarm interrupts without calling expired(), and uses its own clock.
     if (error.fault == Fault::kInterrupt && !watch.expired()) {
@@ -244,6 +289,7 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
   }
   (void)connection_.roll_back();  // the request's transaction, or one that a statement began
   if (stopped_ != nullptr) return {Code::kUnavailable, stopped_};
+  if (exceeds_memory_) return too_large_for_memory();
   // The client would expect its next request to be part of that transaction.
   if (begins_last && !too_long_) return {Code::kInvalid, kLeftOpen};
   if (timed_out_ && reader.flags().transaction && !query.replaces_write) {
@@ -388,16 +434,24 @@ Error QueryRunner::pass_result(Statement& statement, Statement::Step step,
   return error;
 }
 
+bool QueryRunner::give_row_to(QuerySink& sink) {
+  try {
+    exceeds_memory_ = has_large_value_ && !may_send_row();
+    if (!exceeds_memory_) unwanted_ = !sink.row(row_);
+  } catch (const std::bad_alloc&) {
+    if (watch_ == nullptr) throw;  // a write must not fail on this member alone
+    exceeds_memory_ = true;
+  }
+  return !exceeds_memory_ && !unwanted_;
+}
+
 bool QueryRunner::pass_row(QuerySink& sink) {
   if (lacks_memory_) return false;
   if (bytes_max_ && is_too_large(row_)) {
     too_long_ = true;
     return false;
   }
-  if (!sink.row(row_)) {
-    unwanted_ = true;
-    return false;
-  }
+  if (!give_row_to(sink)) return false;
   const std::size_t kept = sink.kept_bytes();
   // In few steps.
   return kept < sqlite::AllocationGuard::kLargeBytes || reserve(std::bit_ceil(kept));

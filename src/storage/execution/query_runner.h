@@ -37,7 +37,8 @@ class QueryRunner {
 
   // Makes all calls to `sink` but finished(), and returns the status for that. Statements that
   // still run at `deadline` fail. Connection::end() ends the query. The read waits until `memory`,
-  // if there is one, holds its largest value and what `sink` keeps.
+  // if there is one, holds its largest value and what `sink` keeps. kTooLarge: a value or a row
+  // does not fit into this node's memory.
   Status run(const Query& query, TimePoint deadline, QuerySink& sink,
              MemoryBudget::Share* memory = nullptr);
 
@@ -62,6 +63,10 @@ class QueryRunner {
   Status run_request(const Query& query, TimePoint deadline, QuerySink& sink);
   // Returns whether the read may have so many bytes, after waiting for them if it may wait.
   bool reserve(std::size_t bytes);
+  // The same for an allocation of SQLite.
+  bool may_allocate(std::size_t bytes);
+  // Whether this node has the memory for sending `row_`.
+  [[nodiscard]] bool may_send_row() const;
   // Adds the row to the result of a read that must be small.
   bool is_too_large(std::span<const sqlite::ValueView> row);
   // Only the last statement of a text has a result.
@@ -72,6 +77,8 @@ class QueryRunner {
                             command::RequestFlags flags, QuerySink& sink);
   // Passes `row_`. Returns whether the statement goes on.
   bool pass_row(QuerySink& sink);
+  // Returns false if `sink` wants no more, or there is no memory for the row.
+  bool give_row_to(QuerySink& sink);
 
   sqlite::Connection& connection_;
   sqlite::StatementCache& cache_;
@@ -88,7 +95,10 @@ class QueryRunner {
   bool too_long_ = false;                 // or too large
   MemoryBudget::Share* memory_ = nullptr;
   bool lacks_memory_ = false;  // reserve() has failed
-  Watch* watch_ = nullptr;     // of the current query
+  bool has_large_value_ = false;
+  // Waiting would not help: this node can never hold the value or the row.
+  bool exceeds_memory_ = false;
+  Watch* watch_ = nullptr;  // of the current query
   TimePoint deadline_ = TimePoint::max();
   bool timed_out_ = false;
   const char* stopped_ = nullptr;  // why

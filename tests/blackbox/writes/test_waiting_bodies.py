@@ -124,7 +124,4 @@ def test_small_node_survives_a_fleet_that_sends_its_buffers_at_once(make_node, r
                 accepted += status_on(each) == 200
     eventually(lambda: is_served(node))
     assert node.new_client().queue([], "wait").status == 200
-    # This limit counts whole stacks, so the grown heap may have left no space for the first reader's.
-    node.kill()
-    node.start()
-    assert node.client.value("SELECT count(*) FROM log") >= rows * accepted > 0
+    assert node.new_client().value("SELECT count(*) FROM log") >= rows * accepted > 0

@@ -93,7 +93,11 @@ sqlite::Budget Resources::budget_for(std::size_t batch_bytes) const {
   }
   if (memory_bytes != 0) {
     // Requests and results have half of the memory, and a value may exist twice while it grows.
-    budget.memory_bytes = std::max(memory_bytes / 3, kMemoryPerRequestByte * batch_bytes);
+    // On a very small node, caches and buffers leave less than that.
+    constexpr std::uint64_t kCachesBytes = 128 << 20;
+    const std::uint64_t share =
+        std::clamp(less(memory_bytes, kCachesBytes) / 2, memory_bytes / 8, memory_bytes / 3);
+    budget.memory_bytes = std::max(share, kMemoryPerRequestByte * batch_bytes);
   }
   return budget;
 }
