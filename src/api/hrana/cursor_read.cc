@@ -52,6 +52,7 @@ class CursorSink final : public execution::QuerySink {
     return !client_.gone.stop_requested() && !client_.reply->stop_switch().is_on() &&
            clock_.now() < deadline_;
   }
+  void cut_off() override { client_.reply->cut_body(); }
   bool post(std::move_only_function<void()> work) override {
     client_.reply->post(std::move(work));
     return true;

@@ -23,8 +23,9 @@ DiskUsage read_disk_usage(replica::Store& store, bool with_details) {
   details.main_bytes = bytes_in(paths.main());
   details.log_bytes = bytes_in(paths.log());
   details.directory_bytes = bytes_in(paths.directory);
-  // Writes are in the WAL until a snapshot moves them.
-  details.modified = std::max(modified_at(paths.main()), modified_at(paths.wal()));
+  // Writes are in the WAL until a snapshot moves them, and the latest ones only in its buffer.
+  details.modified = std::max(
+      {modified_at(paths.main()), modified_at(paths.wal()), std::optional(store.changed_at())});
   if (const std::optional<execution::ReaderPool::Reader> reader = store.database().try_reader()) {
     details.figures = sqlite::read_figures(reader->connection());
   }

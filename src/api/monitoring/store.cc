@@ -180,6 +180,24 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
 }
 
 // "<term>-<index>-<when it was taken, in milliseconds since 1970>"
+void add_wal_buffer_metrics(MetricsText& text, const snapshot::SnapshotCounters& counters) {
+  using enum snapshot::WalBufferState;
+  const snapshot::WalBufferState now = counters.wal_buffer;
+  text.gauge("rqlite_wal_buffer_off",
+             "1 for the reason why new pages of the WAL go to the disk, and not to memory.");
+  for (const auto& [state, name] : {std::pair(kIdle, "idle"),
+                                    {kSnapshot, "snapshot"},
+                                    {kHeavyLoad, "heavy_load"},
+                                    {kOtherProgram, "other_program"},
+                                    {kNoMemory, "no_memory"},
+                                    {kNoDiskSpace, "no_disk_space"}}) {
+    text.sample(state == now ? 1 : 0, fmt::format(R"(reason="{}")", name));
+  }
+  text.counter("rqlite_wal_compactions_total",
+               "Times that old versions of pages were dropped from the WAL's buffer.",
+               counters.compactions);
+}
+
 std::string snapshot_name(const replica::Store::Report& report) {
   return report.snapshot.term.to_string() + "-" + report.snapshot.index.to_string() + "-" +
          std::to_string(unix_milliseconds_of(report.snapshot.taken_at));
@@ -391,6 +409,7 @@ void add_store_metrics(MetricsText& text, replica::Store& store) {
                report.snapshots->moved);
   text.gauge("rqlite_snapshot_longest_pause_seconds",
              "Longest time that writes have waited for a snapshot.", report.longest_snapshot_hold);
+  add_wal_buffer_metrics(text, *report.snapshots);
   add_maintenance_metrics(text, report.maintenance);
   add_damage_metrics(text, report.damage);
   text.gauge("rqlite_read_connections", "Open connections for reading.", report.readers.open);

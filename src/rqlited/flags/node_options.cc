@@ -59,6 +59,11 @@ snapshot::SnapshotOptions snapshot_options(const Options& options) {
     if (!options.has_raft_snap) snapshots.entries_count_after = kUsualAge;
     if (!options.has_raft_snap_wal_size) snapshots.wal_counts_after = kUsualAge;
   }
+  if (snapshots.wal_bytes_max != 0) {
+    snapshots.idle_max = 1min;
+    snapshots.age_max = kUsualAge;
+  }
+  snapshots.wal_buffer_bytes_max = std::min<std::uint64_t>(memory_limit() / 16, 64 << 20);
   snapshots.past_bytes_max = std::min(snapshots.past_bytes_max, memory_limit() / 8);
   return snapshots;
 }

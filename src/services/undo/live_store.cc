@@ -46,11 +46,12 @@ Status LiveStore::hold_writes() {
   return status_of_preparation(hold->status());
 }
 
-Status LiveStore::open_reader() {
+Status LiveStore::open_reader(std::function<void()> cut_off) {
   auto taken = history::await_value<Result<execution::ReaderPool::Reader>>(
       progress_, clock_, [this](auto then) { store_.database().on_reader(then); });
   RETURN_IF_ERROR(taken ? taken->status() : progress_.check());
   reader_.emplace(**std::move(taken));
+  reader_->on_stuck(std::move(cut_off));
   // After a setting that is prepared like a client's, the pool closes the connection, which deletes
   // its temporary tables. The main file stays read-only.
   Attempt attempt(progress_);

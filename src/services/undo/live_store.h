@@ -31,8 +31,8 @@ class LiveStore final : public Live {
   // Call this before write(). Waits until all earlier writes are applied, such as an undo whose
   // outcome was unknown.
   Status begin_writing();
-  // Call this before reader().
-  Status open_reader();
+  // Call this before reader(). See execution::ReaderPool::Reader::on_stuck().
+  Status open_reader(std::function<void()> cut_off = nullptr);
 
   sqlite::Connection& reader() override { return reader_->connection(); }
   Status claim_space(std::uint64_t bytes) override;

@@ -65,6 +65,8 @@ class QuerySink {
   [[nodiscard]] virtual std::size_t kept_bytes() const { return 0; }
   // Whether the client still waits for the result. Called by the reading thread while it reads.
   virtual bool is_wanted() { return true; }
+  // The read must end, but a call waits for the client: makes that call return. From any thread.
+  virtual void cut_off() {}
   // Runs `work` on the client's thread, after its queued work; a short read continues there.
   // Returns false, without running it, if that is not possible.
   virtual bool post([[maybe_unused]] std::move_only_function<void()> work) { return false; }

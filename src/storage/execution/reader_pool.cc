@@ -21,6 +21,9 @@ constexpr const char* kClosed = "store not open";
 
 Status closed() { return {Code::kUnavailable, kClosed}; }
 
+// A client that keeps up gets the error of an ended read within this time.
+constexpr std::chrono::milliseconds kStuckAfter{100};
+
 // The most bytes of SQL that are compiled on a thread that serves other clients.
 constexpr std::size_t kShortRequest = 16 * 1024;
 
@@ -155,11 +158,34 @@ bool ReaderPool::start_thread() {
   return started.has_value();
 }
 
+void ReaderPool::Reader::on_stuck(std::function<void()> cut_off) const {
+  MutexLock lock(pool_->mutex_);
+  seat_->cut_off = std::move(cut_off);
+}
+
 void ReaderPool::end_reads(TimePoint before, const char* why) {
   MutexLock lock(mutex_);
+  end_reads_locked(before, why);
+}
+
+bool ReaderPool::end_reads_locked(TimePoint before, const char* why) {
+  const TimePoint now = options_.clock.now();
+  bool may_end = false;
   for (Seat* seat : in_use_) {
-    if (seat->connected && seat->taken < before) seat->connection->end(why);
+    if (seat->connected && seat->taken < before) {
+      seat->connection->end(why);
+      if (!seat->ended_at) seat->ended_at = now;
+      if (seat->cut_off && now >= *seat->ended_at + kStuckAfter) seat->cut_off();
+    }
+    may_end = may_end || !seat->ended_at || now < *seat->ended_at + 4 * kStuckAfter;
   }
+  return may_end;
+}
+
+void ReaderPool::await_reads(Nanos time_max, const char* why) {
+  MutexLock lock(mutex_);
+  while (end_reads_locked(options_.clock.now() - time_max, why))
+    options_.clock.wait_until(changed_, mutex_, options_.clock.now() + kStuckAfter / 2);
 }
 
 void ReaderPool::keep_out(bool out) {
@@ -278,17 +304,20 @@ void ReaderPool::give_back(std::unique_ptr<Seat> seat) {
   const TimePoint now = options_.clock.now();
   seat->used = now;
   std::vector<std::unique_ptr<Seat>> unused;
+  std::function<void()> cut_off;
   bool awaited = false;
   {
     MutexLock lock(mutex_);
     std::erase(in_use_, seat.get());
     seat->connected = false;
+    seat->ended_at.reset();
+    cut_off.swap(seat->cut_off);
     if (std::exchange(seat->is_large, false)) large_--;
     if (seat->connection) seat->connection->allow();
     // Even if closed: close() waits for it and takes it from there.
     if (is_reusable && seat->generation == generation_) free_.push_back(std::move(seat));
     unused = take_idle(now);
-    awaited = closed_ || has_jobs();
+    awaited = closed_ || kept_out_ || has_jobs();
   }
   if (awaited) changed_.notify_all();
 }

@@ -52,9 +52,11 @@ class ReaderPool {
     std::int64_t schema_version = -1;  // of the cached statements
     TimePoint used;                    // when it was returned
     TimePoint taken;
-    bool connected = false;        // in use, and `connection` may be ended
-    bool is_large = false;         // in use by a large read
-    std::uint64_t generation = 0;  // of the database file
+    std::optional<TimePoint> ended_at;  // by end_reads()
+    std::function<void()> cut_off;      // see Reader::on_stuck()
+    bool connected = false;             // in use, and `connection` may be ended
+    bool is_large = false;              // in use by a large read
+    std::uint64_t generation = 0;       // of the database file
     std::uint64_t schema_generation = 0;
   };
 
@@ -73,6 +75,9 @@ class ReaderPool {
     void forget_stale_statements() const;
     // Whether close() waits for this reader. For a job that runs SQL on another connection.
     [[nodiscard]] bool is_pool_closed() const { return pool_->is_closed(); }
+    // A read cannot notice end_reads() while it waits for its client. A later call of that then
+    // calls `cut_off`, on any thread, which must end the wait without blocking.
+    void on_stuck(std::function<void()> cut_off) const;
     // Makes this the reader of a large read. False: there are too many; use submit_large().
     [[nodiscard]] bool try_large() const { return pool_->try_large(*seat_); }
 
@@ -129,12 +134,18 @@ class ReaderPool {
   // Ends reads that began before `before`, with the error `why`, a string constant.
   void end_reads(TimePoint before, const char* why) EXCLUDES(mutex_);
 
+  // Blocks until the running reads have ended, and ends each once it has run for `time_max`. A job
+  // that keeps its reader even then is not waited for. Call it after keep_out(true).
+  void await_reads(Nanos time_max, const char* why) EXCLUDES(mutex_);
+
   // Ends running reads, fails waiting and later ones, and joins the threads. Call it once.
   void close() EXCLUDES(mutex_);
 
  private:
   using Threads = std::list<Thread>;
 
+  // Returns whether a read runs that may still end by itself.
+  bool end_reads_locked(TimePoint before, const char* why) REQUIRES(mutex_);
   void enqueue(Job job, bool is_large) EXCLUDES(mutex_);
   bool try_large(Seat& seat) EXCLUDES(mutex_);
   [[nodiscard]] bool is_closed() EXCLUDES(mutex_) {

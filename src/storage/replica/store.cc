@@ -47,6 +47,8 @@ WallTime Store::written_before_term() const {
 
 raft::Index Store::last_change() const { return parts_->machine_->last_change(); }
 
+WallTime Store::changed_at() const { return parts_->changed_at_; }
+
 Store::Applying Store::applying() { return parts_->writer_->running().report(); }
 Store::Applying Store::stuck_request() { return parts_->apply_watch_->stuck(); }
 

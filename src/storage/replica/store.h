@@ -77,6 +77,8 @@ class Store final {
   [[nodiscard]] WallTime written_before_term() const;
   // See Machine::last_change().
   [[nodiscard]] raft::Index last_change() const;
+  // When this node applied that; WallTime() if it was before the start.
+  [[nodiscard]] WallTime changed_at() const;
 
   // The request that is being applied, and the same if it has run for too long.
   using Applying = std::optional<execution::RunningRequest::Report>;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "common/base/file_system.h"
@@ -25,6 +26,12 @@ using namespace std::chrono_literals;
 Nanos look_every(std::chrono::nanoseconds apply_timeout) {
   if (apply_timeout == 0ns) return 1s;
   return std::clamp<Nanos>(apply_timeout / 8, 5ms, 1s);
+}
+
+Nanos thread_time() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return std::chrono::seconds(used.tv_sec) + Nanos(used.tv_nsec);
 }
 
 void on_stuck(bool is_stuck) {
@@ -107,6 +114,12 @@ Status Store::Parts::start(std::optional<snapshot::DirectoryLock> held) {
   return {};
 }
 
+sqlite::ConnectionSettings Store::Parts::live_connection() const {
+  sqlite::ConnectionSettings settings = options_.connection;
+  settings.base_vfs = vfs_.name();
+  return settings;
+}
+
 Status Store::Parts::open_writer(const snapshot::SnapshotRecord& record) {
   for (const std::string& extension : options_.connection.extensions) {
     RETURN_IF_ERROR(sqlite::check_shared_library(files_, extension)
@@ -122,7 +135,7 @@ Status Store::Parts::open_writer(const snapshot::SnapshotRecord& record) {
   }
   const TimePoint began = clock_.now();
   Result<std::unique_ptr<execution::Writer>> writer = execution::Writer::open(
-      {paths_.main(), options_.connection, options_.slow_log, capture_ ? &*capture_ : nullptr},
+      {paths_.main(), live_connection(), options_.slow_log, capture_ ? &*capture_ : nullptr},
       record.state.session);
   if (!writer.ok()) return writer.error().with_context("failed to create on-disk database");
   writer_ = std::move(*writer);
@@ -143,8 +156,9 @@ Status Store::Parts::open_snapshotter(const snapshot::SnapshotRecord& record) {
        [this](bool out) { readers_->keep_out(out); },
        [this] { readers_->end_reads(clock_.now() - kReadMayHoldWal, kReadEnded); },
        [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); },
-       options_.observer},
-      paths_, options_.snapshots, record, options_.connection.base_vfs);
+       options_.observer, /*free_bytes=*/nullptr,
+       [this] { readers_->await_reads(kReadMayHoldWal, kReadEnded); }},
+      paths_, options_.snapshots, record, vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
   return {};
@@ -168,7 +182,9 @@ void Store::Parts::start_applying(const snapshot::SnapshotRecord& record) {
                              scrub_reader_->begin(at, step);
                            },
                        .changes = options_.changes,
-                       .measure = [this] { return measure(); }});
+                       .measure = [this] { return measure(); },
+                       .thread_time = thread_time});
+  last_change_ = machine_->last_change();
   Applier::Listener& listener = *this;
   applier_ = std::make_unique<Applier>(*machine_, applied_, clock_, listener,
                                        look_every(options_.consensus.apply_timeout));
@@ -179,7 +195,7 @@ void Store::Parts::start_applying(const snapshot::SnapshotRecord& record) {
 void Store::Parts::open_readers() {
   readers_ = std::make_unique<execution::ReaderPool>(
       execution::ReaderPool::Options{.path = paths_.main(),
-                                     .connection = options_.connection,
+                                     .connection = live_connection(),
                                      .connections_max = options_.read_connections_max,
                                      .slow_log = options_.slow_log,
                                      .budget = options_.budget,
@@ -192,6 +208,7 @@ void Store::Parts::open_readers() {
 void Store::Parts::watch_applying() {
   while (watch_pause_.sleep(ApplyWatch::kInterval)) {
     applier_->expire_waiting();
+    snapshotter_->let_waiting_programs_in();
     proposer_->long_writes().look();
     const bool is_unstoppable = apply_watch_->look() == ApplyWatch::Finding::kIgnoresInterrupt;
     if (is_unstoppable && is_closing_ && options_.on_unstoppable) options_.on_unstoppable();

@@ -129,7 +129,8 @@ void Store::Parts::expire_waiting() {
 
 void Store::Parts::on_look() {
   if (!has_parts()) return;
-  wal_watch_.look(snapshotter_->counters().blocked + snapshotter_->counters().missed_restarts);
+  wal_watch_.look(snapshotter_->counters().blocked + snapshotter_->counters().missed_restarts,
+                  snapshotter_->wal_bytes_for_reads());
   integrity_->repair();
   if (view_.is_leader()) replacer_->give_up_orphan(machine_->now().state.incoming);
   look_at_foreign_keys();
@@ -156,6 +157,10 @@ void Store::Parts::on_applied(raft::Index index) {
     set_aside_.let_go_of_leftovers();
   }
   applied_at_ = clock_.wall_now();
+  if (const raft::Index change = machine_->last_change(); change > last_change_) {
+    last_change_ = change;
+    changed_at_ = applied_at_.load();
+  }
   applied_term_ = machine_->now().term.value();
   appended_at_ = machine_->appended_at();
   CHECK(has_parts());

@@ -56,6 +56,7 @@
 #include "storage/snapshot/snapshot_record.h"
 #include "storage/snapshot/snapshotter.h"
 #include "storage/snapshot/wal_watch.h"
+#include "storage/sqlite/files/wal_vfs.h"
 
 namespace rqlite::replica {
 
@@ -90,6 +91,8 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   Status found_if_new();
   // Returns the snapshot that the store starts from.
   Result<snapshot::SnapshotRecord> recover();
+  // For the connections to the live database.
+  [[nodiscard]] sqlite::ConnectionSettings live_connection() const;
   // The steps of start() after the recovery, in their order.
   Status open_writer(const snapshot::SnapshotRecord& record);
   Status open_snapshotter(const snapshot::SnapshotRecord& record);
@@ -150,6 +153,7 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   dedup::ClientSessions outcomes_;
   std::unique_ptr<dedup::OutcomeJournal> journal_;
   std::optional<sqlite::ChangeCapture> capture_;
+  sqlite::WalVfs vfs_{options_.connection.base_vfs};
   std::unique_ptr<execution::Writer> writer_;
   std::vector<std::pair<std::string, std::string>> writer_settings_;  // at the start
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;
@@ -164,7 +168,7 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   Damage damage_;
   Staleness staleness_;
   // Used by the apply thread.
-  snapshot::WalWatch wal_watch_{files_, paths_, options_.snapshots.wal_bytes_for_reads};
+  snapshot::WalWatch wal_watch_{files_, paths_};
   std::optional<Replacer> replacer_;
   std::optional<Inbox> inbox_;
   std::optional<Integrity> integrity_;
@@ -183,6 +187,8 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   std::atomic<bool> failed_{false};
   std::atomic<bool> is_closing_{false};
   std::atomic<WallTime> applied_at_{};
+  std::atomic<WallTime> changed_at_{};
+  raft::Index last_change_;  // at that time; used by the thread that applies
   std::atomic<std::uint64_t> applied_term_{0};
   std::atomic<WallTime> appended_at_{};
   WallTime first_snapshot_at_;                // constant once it is open

@@ -24,6 +24,9 @@ constexpr std::chrono::milliseconds kDrainAgainAfter = 10s;
 // Enough for short reads. An erasure can wait for the others, so it ends none.
 constexpr std::chrono::milliseconds kEmptyingWaitsForReads = 200ms;
 
+// A restart empties the writer's cache, unless the writer does it with its next write.
+constexpr std::chrono::milliseconds kRestartAfter = 1s;
+
 Status reads_block_drain() {
   return {Code::kDiskFull, "disk is full, and a read keeps the WAL from being moved in pieces"};
 }
@@ -32,16 +35,17 @@ Status reads_block_drain() {
 
 Checkpointer::Checkpointer(const SnapshotDependencies& deps, const DatabaseFiles& paths,
                            const SnapshotOptions& options, SnapshotCounters& counters,
-                           const char* base_vfs)
+                           sqlite::WalVfs& vfs)
     : deps_(deps),
       paths_(paths),
       options_(options),
       counters_(counters),
       past_(std::make_shared<Past>(options.past_bytes_max)),
-      main_syncs_(sqlite::DatabaseFile::kMain, options.unsynced_main_bytes_max, at_once_, *past_),
-      wal_syncs_(sqlite::DatabaseFile::kWal, options.unsynced_wal_bytes_max, deps_.helper, *past_),
-      open_(deps_.files, paths, base_vfs) {
-  deps_.writer.set_watcher(&wal_syncs_);
+      main_syncs_(sqlite::DatabaseFile::kMain, options.unsynced_main_bytes_max, at_once_,
+                  past_.get()),
+      wal_syncs_(sqlite::DatabaseFile::kWal, options.unsynced_wal_bytes_max, deps_.helper, nullptr),
+      open_(deps_.files, paths, vfs, wal_syncs_) {
+  deps_.writer.set_watcher(past_.get());
 }
 
 Status Checkpointer::open() {
@@ -53,7 +57,7 @@ Status Checkpointer::open() {
 void Checkpointer::use_open_files() {
   past_->open(open_.main(), open_.wal());
   main_syncs_.open(open_.main());
-  wal_syncs_.open(open_.wal());
+  wal_syncs_.open(open_.wal_file());
 }
 
 void Checkpointer::detach() {
@@ -125,6 +129,7 @@ Status Checkpointer::copy_all(SnapshotRecord& intent) {
   RETURN_IF_ERROR(checkpoint_or_drain(intent));
   counters_.last_bytes = bytes;
   moved_commits_ = deps_.writer.connection().wal_position().commits;
+  moved_at_ = deps_.clock.now();
   missed_restart_ = std::exchange(moved_wal_header_, intent.wal_header) == intent.wal_header &&
                     !intent.wal_header.empty();
   if (missed_restart_) counters_.missed_restarts++;
@@ -215,6 +220,12 @@ void Checkpointer::count(const SnapshotRecord& intent, const sqlite::Connection:
   counters_.moved_frames += counted_frames_ - before;
 }
 
+Status Checkpointer::flush_and_sync_wal(Status (WriteBehind::*how)()) {
+  // Unlike a sync, a flush may be tried again.
+  RETURN_IF_ERROR(open_.wal()->flush());
+  return sync(wal_syncs_, how);
+}
+
 Status Checkpointer::sync(WriteBehind& file, Status (WriteBehind::*how)()) {
   const TimePoint start = deps_.clock.now();
   Status status = (file.*how)();
@@ -223,6 +234,11 @@ Status Checkpointer::sync(WriteBehind& file, Status (WriteBehind::*how)()) {
 }
 
 TimePoint Checkpointer::shrink_wal() {
+  const bool is_large =
+      wal_bytes_now() > std::min(options_.wal_bytes_kept, wal_bytes_for_reads_ / 4);
+  // Views would have to keep what is cut off. After an error, the next call tries again.
+  if (is_large && !wal_has_news() && deps_.clock.now() >= moved_at_ + kRestartAfter && !has_views())
+    (void)restart_wal();
   const sqlite::Connection::WalPosition at = deps_.writer.connection().wal_position();
   const WalShrinker::Wal wal{wal_bytes(at.frames, open_.page_bytes()), at.commits};
   if (const std::optional<std::uint64_t> size =
@@ -234,23 +250,31 @@ TimePoint Checkpointer::shrink_wal() {
   return shrinker_.due();
 }
 
-Status Checkpointer::empty_wal() {
+Status Checkpointer::restart_wal(std::chrono::milliseconds patience) {
   if (wal_has_news()) return {Code::kUnavailable, "the WAL has new writes"};
   sqlite::Connection& writer = deps_.writer.connection();
-  RETURN_IF_ERROR(sqlite::status_of(writer.end_stray_read(), "empty the WAL"));
+  RETURN_IF_ERROR(sqlite::status_of(writer.end_stray_read(), "restart the WAL"));
   // The lock needs a connection that has read the database.
-  RETURN_IF_ERROR(sqlite::status_of(open_.checkpointer().refresh_schema(), "empty the WAL"));
+  RETURN_IF_ERROR(sqlite::status_of(open_.checkpointer().refresh_schema(), "restart the WAL"));
+  // While the record is an intent, the guard is in the way.
+  sqlite::WalLock lock(open_.checkpointer());
+  if (!lock.take(patience, [] {})) return readers_in_the_way();
+  past_->note_wal_restart();
+  lock.restart_wal();
+  writer.set_wal_position({0, writer.wal_position().commits});
+  missed_restart_ = false;
+  return {};
+}
+
+Status Checkpointer::empty_wal() {
   deps_.keep_out(true);
-  Status status = readers_in_the_way();
-  if (sqlite::WalLock lock(open_.checkpointer()); lock.take(kEmptyingWaitsForReads, [] {})) {
-    past_->before_truncate(sqlite::DatabaseFile::kWal, 0);
-    lock.restart_wal();
-    writer.set_wal_position({0, writer.wal_position().commits});
-    shrinker_.set_file_bytes(0);
-    status = open_.wal()->truncate(0);
-  }
+  const Status restarted = restart_wal(kEmptyingWaitsForReads);
   deps_.keep_out(false);
-  return status.ok() ? sync_wal() : status;
+  RETURN_IF_ERROR(restarted);
+  past_->before_truncate(sqlite::DatabaseFile::kWal, 0);
+  shrinker_.set_file_bytes(0);
+  RETURN_IF_ERROR(open_.wal()->truncate(0));
+  return sync_wal();
 }
 
 Result<std::unique_ptr<View>> Checkpointer::take_view(raft::Index index,

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <memory>
 
@@ -30,7 +32,7 @@ class Checkpointer {
  public:
   // All must outlive *this.
   Checkpointer(const SnapshotDependencies& deps, const DatabaseFiles& paths,
-               const SnapshotOptions& options, SnapshotCounters& counters, const char* base_vfs);
+               const SnapshotOptions& options, SnapshotCounters& counters, sqlite::WalVfs& vfs);
 
   Status open();
   // Stops watching the writer, and ends all views. Call it before the destructor.
@@ -47,6 +49,12 @@ class Checkpointer {
   void close_guard() { open_.close_guard(); }
 
   [[nodiscard]] std::uint64_t wal_bytes_now() const;
+  // The size from which reads must make way for a snapshot; see SnapshotOptions.
+  void set_wal_bytes_for_reads(std::uint64_t bytes) {
+    wal_bytes_for_reads_ = std::min(bytes, options_.wal_bytes_for_reads);
+  }
+  [[nodiscard]] std::uint64_t wal_bytes_for_reads() const { return wal_bytes_for_reads_; }
+  [[nodiscard]] bool is_wal_over_limit() const { return wal_bytes_now() >= wal_bytes_for_reads_; }
   // Whether anything was written since the WAL was copied completely. If not, the WAL may still
   // hold old frames, but the next write overwrites them, so no later frame can depend on them.
   [[nodiscard]] bool wal_has_news() const;
@@ -61,26 +69,32 @@ class Checkpointer {
 
   // The first step of a snapshot, on the helper's thread. The copy includes the sync of the main
   // file. kUnavailable: readers are in the way.
-  Status sync_wal_in_pieces() { return sync(wal_syncs_, &WriteBehind::sync_data_in_pieces); }
+  Status sync_wal_in_pieces() { return flush_and_sync_wal(&WriteBehind::sync_data_in_pieces); }
   Status copy_in_pieces(const SnapshotRecord& intent);
 
   // The second step, with the writer blocked. `intent` must cover the whole WAL, and a drain makes
   // it complete. kUnavailable and kDiskFull: may be retried.
-  Status sync_wal() { return sync(wal_syncs_, &WriteBehind::sync_data); }
+  Status sync_wal() { return flush_and_sync_wal(&WriteBehind::sync_data); }
   Status copy_all(SnapshotRecord& intent);
 
   // The time spent in all syncs so far. Precondition: the helper has no job.
   [[nodiscard]] Nanos sync_time() const { return sync_time_; }
 
-  // Frees a piece of the WAL's file that the WAL no longer uses. Returns when to call it again.
+  // Frees a piece of the WAL's file that the WAL no longer uses. If no write comes to restart a
+  // large WAL after its snapshot, this does it: on a full disk, none can come. Returns when to call
+  // it again.
   TimePoint shrink_wal();
 
+  // Restarts the WAL as the next write would. kUnavailable: a read is still in the way after
+  // `patience`, or the main file lacks some pages.
+  Status restart_wal(std::chrono::milliseconds patience = {});
   // Frees all of the WAL's file at once, while new reads wait. kUnavailable: a read is in the way,
   // or the main file lacks some pages. Precondition: the record is complete.
   Status empty_wal();
 
   // A view of the database, which has all entries up to `index`. See Past::take_view().
   Result<std::unique_ptr<View>> take_view(raft::Index index, std::uint64_t extra_bytes);
+  [[nodiscard]] bool has_views() const { return past_->has_views(); }
   // The memory that all views take. From any thread.
   [[nodiscard]] std::uint64_t past_bytes() const { return past_->kept_bytes(); }
 
@@ -91,6 +105,7 @@ class Checkpointer {
   Status checkpoint(const SnapshotRecord& intent, sqlite::FileWatcher& watcher);
   Status drain(SnapshotRecord& intent);
   void count(const SnapshotRecord& intent, const sqlite::Connection::Checkpoint& done);
+  Status flush_and_sync_wal(Status (WriteBehind::*how)());
   Status sync(WriteBehind& file, Status (WriteBehind::*how)());
   [[nodiscard]] std::uint64_t free_bytes() const;
   // How much a checkpoint of the whole WAL would extend the main file.
@@ -109,9 +124,11 @@ class Checkpointer {
   OpenFiles open_;  // after all that share its files, so that its connections close first
 
   std::uint64_t moved_commits_ = 0;  // WAL position when all of it was copied
-  Bytes moved_wal_header_;           // of the WAL at that time; a restart changes it
-  bool missed_restart_ = false;      // that was the same WAL as the time before
+  TimePoint moved_at_;
+  Bytes moved_wal_header_;       // of the WAL at that time; a restart changes it
+  bool missed_restart_ = false;  // that was the same WAL as the time before
   TimePoint drain_not_before_;
+  std::uint64_t wal_bytes_for_reads_ = options_.wal_bytes_for_reads;
 
   // The helper uses these while it has a job.
   Bytes counted_wal_header_;  // the WAL whose first counted_frames_ are in moved_frames

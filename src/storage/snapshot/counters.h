@@ -5,6 +5,17 @@
 
 namespace rqlite::snapshot {
 
+// Whether the end of the WAL is in memory, or why not; see WalCompactor.
+enum class WalBufferState : std::uint8_t {
+  kOn,
+  kIdle,  // nothing was written since the last snapshot
+  kSnapshot,
+  kHeavyLoad,
+  kOtherProgram,
+  kNoMemory,
+  kNoDiskSpace,
+};
+
 // What snapshots report for status and metrics. Any thread may read it.
 struct SnapshotCounters {
   std::atomic<std::uint64_t> taken{0};
@@ -19,6 +30,8 @@ struct SnapshotCounters {
   std::atomic<std::uint64_t> exchanged{0};        // times that another database replaced this one
   std::atomic<std::uint64_t> moved{0};            // times that this one moved to new files
   std::atomic<std::uint64_t> drained{0};          // times that a WalDrain replaced the checkpoint
+  std::atomic<WalBufferState> wal_buffer{WalBufferState::kIdle};
+  std::atomic<std::uint64_t> compactions{0};  // of the frames in that buffer
   std::atomic<std::uint64_t> checkpoints{0};
   std::atomic<std::uint64_t> partial_checkpoints{0};  // stopped early by readers
   std::atomic<std::uint64_t> failed_checkpoints{0};   // failed with an error

@@ -40,6 +40,9 @@ struct SnapshotDependencies {
   Observer* observer = nullptr;  // null: there is none
   // The space that snapshots may use. Empty: all that is free.
   std::function<std::uint64_t()> free_bytes = {};
+  // Between the two calls of keep_out(): blocks until the running reads of this process have ended,
+  // by themselves or as in end_reads(). Empty: snapshots never wait for reads.
+  std::function<void()> await_reads = {};
 };
 
 }  // namespace rqlite::snapshot

@@ -62,7 +62,7 @@ TimePoint MainFileReaders::make_way(const std::shared_ptr<File>& main, const Oth
     } else if (!is_copied_) {
       if (!waiting_.empty() || others.snapshot_waits()) begin_copy(main, holder);
     } else if (holder->has_no_copy() && holder->reader() == MainFileReader::kBackup &&
-               (member_waits() || others.wal_bytes() >= deps_.wal_bytes_for_reads)) {
+               (member_waits() || others.is_wal_over_limit())) {
       end_backup(holder);
     }
   }

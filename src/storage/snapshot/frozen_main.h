@@ -154,8 +154,7 @@ class MainFileReaders {
     Executor& copier;  // for copying the main file, which may take minutes
     const Clock& clock;
     std::function<void()> wake;
-    std::string scratch;  // directory for the copies
-    std::uint64_t wal_bytes_for_reads;
+    std::string scratch;                 // directory for the copies
     std::atomic<std::uint64_t>& copies;  // counts the copies that were begun
   };
   explicit MainFileReaders(Dependencies dependencies);
@@ -188,7 +187,7 @@ class MainFileReaders {
   // refuses those who have waited too long. Returns when to call this again.
   struct Others {
     std::function<bool()> snapshot_waits;
-    std::function<std::uint64_t()> wal_bytes;
+    std::function<bool()> is_wal_over_limit;
   };
   TimePoint make_way(const std::shared_ptr<File>& main, const Others& others);
   // Ends backups whose copies take up space that is needed.

@@ -9,7 +9,7 @@ namespace rqlite::snapshot {
 
 Status OpenFiles::open() {
   Result<std::unique_ptr<sqlite::Connection>> guard =
-      sqlite::Connection::open_reader(paths_.main(), false, base_vfs_);
+      sqlite::Connection::open_reader(paths_.main(), false, vfs_.name());
   if (!guard.ok()) return guard.error();
   guard_ = std::move(*guard);
   Result<std::unique_ptr<sqlite::Connection>> checkpointer =
@@ -24,8 +24,10 @@ Status OpenFiles::open() {
   main_ = std::move(*main);
   Result<std::unique_ptr<File>> wal = files_.open(paths_.wal(), FileSystem::Open::kExisting);
   if (!wal.ok()) return wal.error();
-  wal_ = std::move(*wal);
-  if (base_vfs_ == nullptr) grant_group_access(paths_);
+  wal_file_ = std::move(*wal);
+  wal_ = vfs_.buffer();
+  wal_->open(wal_file_, wal_watcher_);
+  if (vfs_.has_files_of_system()) grant_group_access(paths_);
   // Where the file system allows it. Later, the second name must not be that of an earlier WAL.
   (void)files_.link(paths_.wal(), paths_.kept_wal());
   RETURN_IF_ERROR(files_.sync_directory(paths_.raft()));
@@ -43,10 +45,17 @@ Status OpenFiles::replace_by(std::uint64_t number, execution::Writer& writer,
   }
   guard_.reset();
   main_.reset();
-  wal_.reset();
+  close_wal();
   RETURN_IF_ERROR(put_in_place(files_, paths_, number));
   RETURN_IF_ERROR(writer.reopen(session));
   return open();
+}
+
+void OpenFiles::close_wal() {
+  if (wal_) wal_->close();
+  wal_.reset();
+  wal_file_.reset();
+  vfs_.renew_buffer();
 }
 
 void OpenFiles::close_replaced() {

@@ -10,6 +10,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/files/wal_vfs.h"
 
 namespace rqlite::snapshot {
 
@@ -22,8 +23,13 @@ namespace rqlite::snapshot {
 class OpenFiles {
  public:
   // All must outlive *this.
-  OpenFiles(FileSystem& files, const DatabaseFiles& paths, const char* base_vfs)
-      : files_(files), paths_(paths), base_vfs_(base_vfs) {}
+  // `wal_watcher` hears of the writes that reach the WAL's file.
+  OpenFiles(FileSystem& files, const DatabaseFiles& paths, sqlite::WalVfs& vfs,
+            sqlite::FileWatcher& wal_watcher)
+      : files_(files), paths_(paths), vfs_(vfs), wal_watcher_(wal_watcher) {}
+  ~OpenFiles() { close_wal(); }
+  OpenFiles(const OpenFiles&) = delete;
+  OpenFiles& operator=(const OpenFiles&) = delete;
 
   // The database must exist. Afterwards its main file and both file names are durable.
   Status open();
@@ -35,7 +41,9 @@ class OpenFiles {
   void close_replaced();
 
   [[nodiscard]] const std::shared_ptr<File>& main() const { return main_; }
-  [[nodiscard]] const std::shared_ptr<File>& wal() const { return wal_; }
+  // The WAL as this process sees it, and its file, which lacks what is in the buffer.
+  [[nodiscard]] const std::shared_ptr<sqlite::WalBuffer>& wal() const { return wal_; }
+  [[nodiscard]] const std::shared_ptr<File>& wal_file() const { return wal_file_; }
   [[nodiscard]] std::uint64_t page_bytes() const { return page_bytes_; }
 
   // A connection that runs no statements.
@@ -46,8 +54,12 @@ class OpenFiles {
   // Makes it read at the end of the WAL, after `commits` commits. No write may come in between.
   Status renew_guard(std::uint64_t commits);
   void close_guard();
+  // Its connection, which keeps this process's locks on the files.
+  [[nodiscard]] const sqlite::Connection& guard() const { return *guard_; }
 
  private:
+  void close_wal();
+
   // A replaced database that another program still has open. When it closes that, SQLite there
   // deletes the WAL by its name, which is now that of the new WAL, unless this process has it open,
   // too.
@@ -58,11 +70,13 @@ class OpenFiles {
 
   FileSystem& files_;
   const DatabaseFiles& paths_;
-  const char* const base_vfs_;
+  sqlite::WalVfs& vfs_;
+  sqlite::FileWatcher& wal_watcher_;
   std::uint64_t page_bytes_ = 4096;
   std::shared_ptr<File> main_;
-  std::shared_ptr<File> wal_;
-  sqlite::EntryVfs checkpoint_vfs_{base_vfs_};
+  std::shared_ptr<File> wal_file_;
+  std::shared_ptr<sqlite::WalBuffer> wal_;
+  sqlite::EntryVfs checkpoint_vfs_{vfs_.name()};
   std::unique_ptr<sqlite::Connection> checkpointer_;
   // It stays open, which keeps SQLite's shared memory in place while the writer's connection is
   // replaced.

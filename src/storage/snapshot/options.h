@@ -19,9 +19,16 @@ struct SnapshotOptions {
   std::chrono::nanoseconds interval{std::chrono::seconds(10)};  // between checks of these two
   Nanos entries_count_after{0};
   Nanos wal_counts_after{0};
+  Nanos idle_max{0};  // 0: no limit
+  Nanos age_max{0};   // likewise
+
+  // WalCompactor explains these.
+  std::uint64_t wal_buffer_bytes_max = 0;  // 0: there is no buffer
+  std::uint64_t compaction_bytes_min = 4 << 20;
+  bool compacts_after_each_round = false;  // for tests
 
   // At this size of the WAL, reads that block a snapshot or the WAL's restart are ended:
-  // otherwise the WAL would grow for as long as they run.
+  // otherwise the WAL would grow for as long as they run. On a small disk the size is lower.
   std::uint64_t wal_bytes_for_reads = std::uint64_t{1} << 30;
   // What still blocks snapshots after this time is a read of another process.
   std::chrono::nanoseconds reads_end_within{std::chrono::seconds(5)};

@@ -109,13 +109,19 @@ void Past::update_needs() {
   }
 }
 
+void Past::note_wal_restart() {
+  MutexLock lock(mutex_);
+  wal_restarts_++;
+  update_needs();
+}
+
+bool Past::has_views() {
+  MutexLock lock(mutex_);
+  return !views_.empty();
+}
+
 void Past::before_write(DatabaseFile file, std::uint64_t offset, std::uint64_t size) {
-  // The WAL restarts with a new header.
-  if (file == DatabaseFile::kWal && offset == 0) {
-    MutexLock lock(mutex_);
-    wal_restarts_++;
-    update_needs();
-  }
+  if (file == DatabaseFile::kWal && offset == 0) note_wal_restart();
   keep(file, offset, offset + size);
 }
 

@@ -93,6 +93,11 @@ class Past final : public sqlite::FileWatcher, public std::enable_shared_from_th
   void begin_checkpoint(std::uint64_t wal_bytes) EXCLUDES(mutex_);
   void end_checkpoint() EXCLUDES(mutex_) { begin_checkpoint(UINT64_MAX); }
 
+  // The WAL's index is empty again, so its frames may be overwritten or cut off. A write of the
+  // WAL's header implies that.
+  void note_wal_restart() EXCLUDES(mutex_);
+  [[nodiscard]] bool has_views() EXCLUDES(mutex_);
+
   void before_write(sqlite::DatabaseFile file, std::uint64_t offset, std::uint64_t size) override
       EXCLUDES(mutex_);
   void before_truncate(sqlite::DatabaseFile file, std::uint64_t size) override EXCLUDES(mutex_) {

@@ -15,7 +15,7 @@ constexpr std::chrono::minutes kRelocateAgainAfter{1};
 }  // namespace
 
 void Relocation::note_blocked() {
-  if (!is_wal_over_limit()) return;
+  if (!checkpointer_.is_wal_over_limit()) return note_unblocked();
   deps_.end_reads();
   const TimePoint now = deps_.clock.now();
   if (!over_limit_since_) over_limit_since_ = now;
@@ -29,7 +29,8 @@ void Relocation::note_unblocked() {
 
 bool Relocation::take_due() {
   // The WAL may have restarted since. And without news it could restart while it is copied.
-  return std::exchange(is_due_, false) && checkpointer_.wal_has_news() && is_wal_over_limit();
+  return std::exchange(is_due_, false) && checkpointer_.wal_has_news() &&
+         checkpointer_.is_wal_over_limit();
 }
 
 void Relocation::begin(BackgroundJob& job) {

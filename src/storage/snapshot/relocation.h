@@ -20,9 +20,9 @@ namespace rqlite::snapshot {
 // Prepares new files for a database whose WAL cannot restart because of readers.
 //
 // Even after a complete snapshot, the WAL restarts only if it has no reader at the next write.
-// Reads that overlap can prevent that for ever. Those of this node are ended when the WAL gets too
-// large. Those of other processes cannot be, so the database moves to a MergedCopy, and these
-// processes keep the old files.
+// Reads that overlap can prevent that for ever. Those of this node must end or wait when the WAL
+// gets too large. Those of other processes cannot be made to, so the database moves to a
+// MergedCopy, and these processes keep the old files.
 //
 // Threads: the apply thread. The copier fills the copy, while writes continue.
 class Relocation {
@@ -36,6 +36,10 @@ class Relocation {
   // reads of this process. If that does not help, a relocation becomes due.
   void note_blocked();
   void note_unblocked();
+  // Whether that has happened at the WAL's present size, and no snapshot has succeeded since.
+  [[nodiscard]] bool has_ended_reads() const {
+    return over_limit_since_ && checkpointer_.is_wal_over_limit();
+  }
   void note_new_files() { over_limit_since_.reset(); }
   // Whether a relocation replaces the snapshot that is about to begin. Says so only once.
   [[nodiscard]] bool take_due();
@@ -58,9 +62,6 @@ class Relocation {
   void give_up(const Status& why);
 
  private:
-  [[nodiscard]] bool is_wal_over_limit() const {
-    return checkpointer_.wal_bytes_now() >= options_.wal_bytes_for_reads;
-  }
   [[nodiscard]] std::uint64_t wal_frames() const {
     return deps_.writer.connection().wal_position().frames;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 #include "common/base/clock.h"
 #include "storage/snapshot/options.h"
@@ -21,9 +22,11 @@ namespace rqlite::snapshot {
 //     it, so a large WAL would halve their rate
 //   - a checkpoint would shorten the main file by `wal_bytes_max`, as after a VACUUM. This is
 //     checked once in each `interval`
-//   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the last snapshot is some
+//   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the first entry is some
 //     minutes old. These are the thresholds of the flags, and are checked once in each `interval`.
 //     If the operator has set one, its age is 0
+//   - the WAL has changes, and the last entry is `idle_max` old, or the first one `age_max`. Until
+//     then, a copy of the files lacks them. This is checked once in each `interval`, too
 //
 // Has no thread, lock or clock: the caller passes the time. Not thread-safe.
 class Schedule {
@@ -41,7 +44,7 @@ class Schedule {
       : options_(options),
         next_check_(later(now, options.interval)),
         due_(next_check_),
-        taken_at_(now) {}
+        first_applied_at_(now) {}
 
   [[nodiscard]] bool wants_snapshot(TimePoint now, const Backlog& backlog) const;
   // Whether a wanted snapshot is due only to the WAL's size.
@@ -55,9 +58,11 @@ class Schedule {
   // After a failed attempt: no snapshot is wanted before `time`, not even a requested one.
   void retry_at(TimePoint time) { next_check_ = due_ = not_before_ = time; }
 
-  void note_applied(std::size_t bytes, Nanos took) {
+  void note_applied(TimePoint now, std::size_t bytes, Nanos replay_takes) {
+    if (!std::exchange(has_applied_, true)) first_applied_at_ = now;
+    last_applied_at_ = now;
     log_bytes_ += bytes;
-    replay_takes_ += took;
+    replay_takes_ += replay_takes;
   }
   void note_view(std::size_t index_bytes) { view_bytes_ += index_bytes; }
   [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
@@ -65,7 +70,8 @@ class Schedule {
   void note_taken(TimePoint now) {
     replay_takes_ = {};
     view_bytes_ = 0;
-    taken_at_ = now;
+    first_applied_at_ = now;
+    has_applied_ = false;
   }
   void note_new_files() {
     log_bytes_ = 0;
@@ -80,16 +86,20 @@ class Schedule {
  private:
   [[nodiscard]] bool wants_for_log(TimePoint now, const Backlog& backlog) const;
   [[nodiscard]] bool wants_for_wal(TimePoint now, const Backlog& backlog) const;
+  [[nodiscard]] bool wants_for_age(TimePoint now, const Backlog& backlog) const;
 
   const SnapshotOptions& options_;
   TimePoint next_check_;
   TimePoint due_;
   TimePoint not_before_;
-  TimePoint taken_at_;            // the last snapshot, or else the start
   std::uint64_t log_bytes_ = 0;   // applied since the last snapshot began
   Nanos replay_takes_{0};         // the time for the entries since the last one was taken
   std::uint64_t view_bytes_ = 0;  // copied since then
   std::uint64_t wal_share_ = 0;
+  // Of the rounds since the last snapshot. Until the first one, the time of that snapshot.
+  bool has_applied_ = false;
+  TimePoint first_applied_at_;
+  TimePoint last_applied_at_;
 };
 
 }  // namespace rqlite::snapshot

@@ -15,17 +15,19 @@ using namespace std::chrono_literals;
 // After an attempt that readers blocked.
 constexpr std::chrono::milliseconds kRetryAfter = 100ms;
 constexpr std::chrono::milliseconds kRetryWhenFull = 1s;
+// Each attempt makes reads and writes wait, and another program may read for long.
+constexpr std::chrono::milliseconds kAwaitReadsAgainAfter = 10s;
 
 }  // namespace
 
 Snapshotter::Snapshotter(SnapshotDependencies deps, const DatabaseFiles& paths,
-                         SnapshotOptions options, SnapshotRecord last, const char* base_vfs)
+                         SnapshotOptions options, SnapshotRecord last, sqlite::WalVfs& vfs)
     : deps_(std::move(deps)),
       paths_(paths),
       options_(options),
-      readers_({deps_.files, deps_.copier, deps_.clock, deps_.wake, paths.scratch(),
-                options.wal_bytes_for_reads, counters_.copies}),
-      checkpointer_(deps_, paths, options_, counters_, base_vfs),
+      readers_(
+          {deps_.files, deps_.copier, deps_.clock, deps_.wake, paths.scratch(), counters_.copies}),
+      checkpointer_(deps_, paths, options_, counters_, vfs),
       records_(deps_, options_, checkpointer_, std::move(last)) {}
 
 Snapshotter::~Snapshotter() {
@@ -41,9 +43,8 @@ Result<std::unique_ptr<Snapshotter>> Snapshotter::open(SnapshotDependencies deps
                                                        const DatabaseFiles& paths,
                                                        SnapshotOptions options,
                                                        const SnapshotRecord& last,
-                                                       const char* base_vfs) {
-  std::unique_ptr<Snapshotter> made(
-      new Snapshotter(std::move(deps), paths, options, last, base_vfs));
+                                                       sqlite::WalVfs& vfs) {
+  std::unique_ptr<Snapshotter> made(new Snapshotter(std::move(deps), paths, options, last, vfs));
   RETURN_IF_ERROR(made->checkpointer_.open());
   if (Observer* observer = made->observer()) {
     const OpenFiles& files = made->checkpointer_.files();
@@ -88,6 +89,12 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
   return view;
 }
 
+void Snapshotter::note_applied(const Round& round) {
+  schedule_.note_applied(deps_.clock.now(), round.log_bytes, round.replay_takes);
+  compactor_.note_written(round.wal_bytes);
+  if (is_idle()) schedule_.wake_by(compactor_.due());
+}
+
 Status Snapshotter::poll(const AppliedState& applied) {
   RETURN_IF_ERROR(is_idle() ? poll_idle(applied) : poll_job(applied));
   pace_writes();
@@ -108,12 +115,16 @@ Status Snapshotter::poll_idle(const AppliedState& applied) {
              "snapshot: the last one is still being read, for a backup or another member"},
             false});
   }
+  // First, because a shorter WAL may need no snapshot.
+  RETURN_IF_ERROR(compactor_.poll());
   const bool wanted = !held && is_wanted(applied);
+  const bool is_for_wal = wanted && schedule_.is_for_wal(deps_.clock.now(), backlog(applied));
   tidy_up(applied);
   if (!wanted) return {};
   attempt_ = {.began = deps_.clock.now(),
               .sync_time_before = checkpointer_.sync_time(),
-              .is_for_wal = schedule_.is_for_wal(deps_.clock.now(), backlog(applied))};
+              .is_for_wal = is_for_wal};
+  RETURN_IF_ERROR(compactor_.before_snapshot());
   return relocation_.take_due() ? begin_relocation() : begin(applied);
 }
 
@@ -146,11 +157,12 @@ void Snapshotter::tidy_up(const AppliedState& applied) {
     readers_.end_copies_if_full();
     checkpointer_.close_replaced_files();
   }
-  const TimePoint next =
-      readers_.make_way(checkpointer_.files().main(),
-                        {[&] { return is_wanted(applied); }, [this] { return wal_bytes_now(); }});
+  const TimePoint next = readers_.make_way(
+      checkpointer_.files().main(),
+      {[&] { return is_wanted(applied); }, [this] { return checkpointer_.is_wal_over_limit(); }});
   schedule_.wake_by(next);
   schedule_.wake_by(checkpointer_.shrink_wal());
+  schedule_.wake_by(compactor_.due());
 }
 
 Status Snapshotter::poll_job(const AppliedState& applied) {
@@ -158,7 +170,10 @@ Status Snapshotter::poll_job(const AppliedState& applied) {
   if (result && !result->ok()) {
     if (phase_ == Phase::kRelocating) return give_up_relocation(*result);
     if (phase_ == Phase::kSavingOutcomes) records_.note_outcomes_not_saved();
-    return give_up(*result);
+    // Reads that overlap never let the first step copy everything.
+    if (result->code() != Code::kUnavailable || !must_await_reads()) return give_up(*result);
+    const Status guarded = checkpointer_.renew_guard();
+    return guarded.ok() ? finish(applied) : give_up(guarded);
   }
   if (phase_ == Phase::kRelocating) {
     readers_.take_requests();
@@ -216,7 +231,7 @@ void Snapshotter::copy() {
 
 Status Snapshotter::finish(const AppliedState& applied) {
   const TimePoint start = deps_.clock.now();
-  const Status status = move_all(applied);
+  const Status status = must_await_reads() ? move_all_between_reads(applied) : move_all(applied);
   if (!status.ok()) {
     held_for(deps_.clock.now() - start);
     return give_up(status);
@@ -241,6 +256,23 @@ Status Snapshotter::move_all(const AppliedState& applied) {
   RETURN_IF_ERROR(records_.put(intent_));
   deps_.writer.connection().let_others_leave_wal();
   return records_.announce(intent_, /*replaced=*/false);
+}
+
+bool Snapshotter::must_await_reads() const {
+  return deps_.await_reads && relocation_.has_ended_reads() &&
+         deps_.clock.now() >= await_reads_from_;
+}
+
+Status Snapshotter::move_all_between_reads(const AppliedState& applied) {
+  deps_.keep_out(true);
+  deps_.await_reads();
+  Status status = move_all(applied);
+  if (status.code() == Code::kFailed) return status;  // reads might find half a database
+  if (status.ok()) checkpointer_.close_guard();
+  if (!status.ok() || !checkpointer_.restart_wal().ok())
+    await_reads_from_ = deps_.clock.now() + kAwaitReadsAgainAfter;
+  deps_.keep_out(false);
+  return status;
 }
 
 void Snapshotter::note_taken(TimePoint start) {

@@ -26,6 +26,7 @@
 #include "storage/snapshot/relocation.h"
 #include "storage/snapshot/schedule.h"
 #include "storage/snapshot/snapshot_record.h"
+#include "storage/snapshot/wal_compactor.h"
 
 namespace rqlite::snapshot {
 
@@ -36,7 +37,9 @@ namespace rqlite::snapshot {
 // one begins, Checkpointer moves its pages, and RecordKeeper writes its record.
 //
 // Between snapshots all changes are in SQLite's WAL, which is not synced and is discarded when the
-// node restarts. A snapshot takes two steps. The first moves nearly everything and does not block
+// node restarts. WalCompactor keeps most of it off the disk.
+//
+// A snapshot takes two steps. The first moves nearly everything and does not block
 // the writer. The second moves the small rest and makes the main file the database at one index:
 //
 //   phase            state                                                     ends with
@@ -61,7 +64,8 @@ namespace rqlite::snapshot {
 //
 // If a client's read transaction keeps an old view, the checkpoint stops early. The intent then
 // stays valid, because a WAL with frames that are not copied cannot restart. The snapshot is
-// retried later.
+// retried later. If that has let the WAL get too large, long reads are ended, and the second step
+// waits for the short ones, while new ones wait for it.
 //
 // If other processes keep the WAL from restarting, a Relocation takes the place of a snapshot:
 //
@@ -70,8 +74,8 @@ namespace rqlite::snapshot {
 //
 // Backups and other members read the main file between two snapshots (MainFileReaders).
 //
-// Threads: the apply thread, except for request() and freeze(). Failure: the first error other than
-// a full disk or readers in the way is final.
+// Threads: the apply thread, except for request(), freeze() and those that say so. Failure: the
+// first error other than a full disk or readers in the way is final.
 class Snapshotter {
  public:
   // The outcome of a requested snapshot: ok, kUnavailable (because of readers), kDiskFull, or
@@ -82,17 +86,21 @@ class Snapshotter {
   };
   using Callback = std::function<void(const Outcome&)>;
 
-  // `paths` must outlive *this.
+  // `paths` and `vfs` must outlive *this. The writer has opened the database with `vfs`.
   static Result<std::unique_ptr<Snapshotter>> open(SnapshotDependencies deps,
                                                    const DatabaseFiles& paths,
                                                    SnapshotOptions options,
-                                                   const SnapshotRecord& last,
-                                                   const char* base_vfs);
+                                                   const SnapshotRecord& last, sqlite::WalVfs& vfs);
   ~Snapshotter();
 
-  // Call both between two apply rounds: the first counts the bytes that the round added to the
-  // log and its time, the second does what is due.
-  void note_applied(std::size_t bytes, Nanos took) { schedule_.note_applied(bytes, took); }
+  // What an apply round has added.
+  struct Round {
+    std::size_t log_bytes = 0;
+    std::uint64_t wal_bytes = 0;
+    Nanos replay_takes{0};
+  };
+  // Call both between two apply rounds: the first counts the round, the second does what is due.
+  void note_applied(const Round& round);
   Status poll(const AppliedState& applied);
   // When to call poll() again if nothing is applied. While the helper works there is no such time:
   // the helper wakes the apply thread when it is done.
@@ -107,6 +115,15 @@ class Snapshotter {
     schedule_.set_wal_share(bytes);
     is_wal_rewritten_ = is_rewritten;
   }
+  // See SnapshotOptions. The lower of the two sizes counts.
+  void set_wal_bytes_for_reads(std::uint64_t bytes) {
+    checkpointer_.set_wal_bytes_for_reads(bytes);
+  }
+  [[nodiscard]] std::uint64_t wal_bytes_for_reads() const {
+    return checkpointer_.wal_bytes_for_reads();
+  }
+  // See WalCompactor. From any thread.
+  void let_waiting_programs_in() { compactor_.let_waiting_programs_in(); }
   [[nodiscard]] std::uint64_t wal_bytes_now() const { return checkpointer_.wal_bytes_now(); }
 
   // Requests a snapshot of everything applied so far. `done` is called on the apply thread.
@@ -171,7 +188,7 @@ class Snapshotter {
   };
 
   Snapshotter(SnapshotDependencies deps, const DatabaseFiles& paths, SnapshotOptions options,
-              SnapshotRecord last, const char* base_vfs);
+              SnapshotRecord last, sqlite::WalVfs& vfs);
 
   // Between snapshots.
   Status poll_idle(const AppliedState& applied);
@@ -187,6 +204,9 @@ class Snapshotter {
   Status begin(const AppliedState& applied);
   void copy();
   Status finish(const AppliedState& applied);
+  // Whether the second step must first let the running reads end, while new ones wait.
+  [[nodiscard]] bool must_await_reads() const;
+  Status move_all_between_reads(const AppliedState& applied);
   // A snapshot is complete, for which the writer was blocked since `start`.
   void note_taken(TimePoint start);
   // Writer blocked: syncs the current WAL, copies it into the main file and syncs that.
@@ -228,6 +248,7 @@ class Snapshotter {
   RecordKeeper records_;
   Schedule schedule_{options_, deps_.clock.now()};
   Relocation relocation_{deps_, paths_, options_, checkpointer_};
+  WalCompactor compactor_{deps_, options_, counters_, checkpointer_};
   BackgroundJob job_{deps_.wake};
   SnapshotRecord intent_;  // of the snapshot in progress
 
@@ -236,7 +257,8 @@ class Snapshotter {
   Attempt attempt_;
   bool disk_full_ = false;  // at the last attempt
   bool is_wal_rewritten_ = false;
-  bool empties_wal_ = false;  // within keep_within()
+  bool empties_wal_ = false;    // within keep_within()
+  TimePoint await_reads_from_;  // later after an attempt in which that has not helped
   TimePoint writes_resume_at_;
   TimePoint paused_since_;           // if that is in the future
   std::vector<Callback> answering_;  // waiting for the snapshot in progress

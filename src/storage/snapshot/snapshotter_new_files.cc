@@ -83,6 +83,7 @@ Status Snapshotter::check_set_aside(const command::Replacement& file) {
 
 Status Snapshotter::exchange(SnapshotRecord record, const command::Replacement& file,
                              Lineage lineage) {
+  RETURN_IF_ERROR(compactor_.stop());
   record.phase = SnapshotRecord::Phase::kReplace;
   record.replacement = file.file;
   records_.note_wal_pages();

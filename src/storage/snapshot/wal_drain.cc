@@ -10,6 +10,8 @@ namespace rqlite::snapshot {
 namespace {
 
 constexpr std::uint64_t kPieceBytesMax = 32 << 20;
+// Also for the blocks that a file system needs to describe a sparse file.
+constexpr std::uint64_t kSpareBytes = 512 << 10;
 
 Status read_exactly(File& wal, std::uint64_t offset, Bytes& to) {
   const Result<std::size_t> got = wal.read(offset, to.data(), to.size());
@@ -57,6 +59,7 @@ Status WalDrain::run(const std::function<std::uint64_t()>& free_bytes) {
   RETURN_IF_ERROR(read_frames());
   if (record_.phase == SnapshotRecord::Phase::kIntent) {
     if (committed_pages_ == 0) return {Code::kFailed, "the WAL does not end with a commit"};
+    RETURN_IF_ERROR(wal_.reserve(record_.wal_bytes + std::min(kSpareBytes, free_bytes() / 2)));
     // From here on, the size of the main file is the only record of the database's size.
     RETURN_IF_ERROR(main_.truncate(committed_pages_ * page_bytes_));
     RETURN_IF_ERROR(main_.sync_data());
@@ -64,6 +67,9 @@ Status WalDrain::run(const std::function<std::uint64_t()>& free_bytes) {
     RETURN_IF_ERROR(save_progress());
   }
   RETURN_IF_ERROR(drop_obsolete_frames());
+  const Result<std::uint64_t> size = wal_.size();
+  if (!size.ok()) return size.error();
+  file_bytes_ = *size;
   while (!pages_.empty()) RETURN_IF_ERROR(move_piece(std::min(free_bytes() / 2, kPieceBytesMax)));
   return {};
 }
@@ -88,16 +94,31 @@ Status WalDrain::drop_obsolete_frames() {
 
 Status WalDrain::move_piece(std::uint64_t bytes_max) {
   const std::size_t frames = pages_.size();
-  Status copied = copy_last_frame();
+  RETURN_IF_ERROR(copy_last_frame_with_spare_bytes());
+  Status copied;
   while (copied.ok() && !pages_.empty() && (frames - pages_.size()) * page_bytes_ < bytes_max) {
     copied = copy_last_frame();
   }
   // If another file has taken the space, the frames so far give some back.
-  if (!copied.ok() && (copied.code() != Code::kDiskFull || pages_.size() == frames)) return copied;
+  if (!copied.ok() && copied.code() != Code::kDiskFull) return copied;
   RETURN_IF_ERROR(main_.sync_data());
   RETURN_IF_ERROR(save_progress());
-  RETURN_IF_ERROR(wal_.truncate(record_.wal_bytes));
+  return cut_wal(pages_.empty() ? 0 : std::min(file_bytes_, record_.wal_bytes + kSpareBytes));
+}
+
+Status WalDrain::cut_wal(std::uint64_t bytes) {
+  file_bytes_ = bytes;
+  RETURN_IF_ERROR(wal_.truncate(bytes));
   return wal_.sync_data();  // some file systems free the blocks only now
+}
+
+Status WalDrain::copy_last_frame_with_spare_bytes() {
+  Status copied = copy_last_frame();
+  while (copied.code() == Code::kDiskFull && file_bytes_ > record_.wal_bytes) {
+    RETURN_IF_ERROR(cut_wal(record_.wal_bytes + (file_bytes_ - record_.wal_bytes) / 2));
+    copied = copy_last_frame();
+  }
+  return copied;
 }
 
 Status WalDrain::copy_last_frame() {

@@ -19,6 +19,9 @@ namespace rqlite::snapshot {
 // cannot read that WAL, which the record's phase kDrain tells the next start. The record also has
 // the progress: its `wal_bytes` shrink.
 //
+// Other files may take the space that a piece has freed. So the WAL's file stays a little longer
+// than its frames, and gives that up when not even one page fits.
+//
 // No connection may use the database meanwhile. One thread.
 class WalDrain {
  public:
@@ -38,6 +41,9 @@ class WalDrain {
   Status read_frames();
   Status drop_obsolete_frames();
   Status move_piece(std::uint64_t bytes_max);
+  Status cut_wal(std::uint64_t bytes);
+  // On a full disk, it gives up spare bytes until the page fits.
+  Status copy_last_frame_with_spare_bytes();
   Status copy_last_frame();
   Status save_progress();
 
@@ -48,6 +54,7 @@ class WalDrain {
   const std::uint64_t page_bytes_;
   std::vector<std::uint32_t> pages_;   // of the frames that are left; 0: obsolete
   std::uint64_t committed_pages_ = 0;  // of the database, as the last of those frames says
+  std::uint64_t file_bytes_ = 0;       // of the WAL, with the spare bytes
   Bytes page_;
 };
 

@@ -13,20 +13,18 @@ namespace rqlite::snapshot {
 // Threads: one.
 class WalWatch {
  public:
-  // Both references must outlive it. A warning comes at a quarter of `wal_bytes_max`, and again
-  // after each further quarter.
-  WalWatch(FileSystem& files, const DatabaseFiles& paths, std::uint64_t wal_bytes_max)
-      : files_(files), paths_(paths), step_bytes_(wal_bytes_max / 4), next_bytes_(step_bytes_) {}
+  // Both must outlive it.
+  WalWatch(FileSystem& files, const DatabaseFiles& paths) : files_(files), paths_(paths) {}
 
   // Call this at intervals. `blocked`: how often readers have blocked a snapshot or a restart of
-  // the WAL so far.
-  void look(std::uint64_t blocked);
+  // the WAL so far. A warning comes at a quarter of `wal_bytes_max`, and again after each further
+  // quarter.
+  void look(std::uint64_t blocked, std::uint64_t wal_bytes_max);
 
  private:
   FileSystem& files_;
   const DatabaseFiles& paths_;
-  const std::uint64_t step_bytes_;
-  std::uint64_t next_bytes_;  // the WAL's size at the next warning
+  std::uint64_t warned_bytes_ = 0;  // the WAL's size at the last warning
   std::uint64_t blocked_ = 0;
 };
 

@@ -58,7 +58,7 @@ class WriteBehind::SyncedFile {
 };
 
 WriteBehind::WriteBehind(sqlite::DatabaseFile which, std::uint64_t unsynced_bytes_max,
-                         Executor& executor, sqlite::FileWatcher& next)
+                         Executor& executor, sqlite::FileWatcher* next)
     : which_(which), unsynced_bytes_max_(unsynced_bytes_max), executor_(executor), next_(next) {}
 
 void WriteBehind::open(std::shared_ptr<File> file) {
@@ -71,7 +71,7 @@ Status WriteBehind::sync_data_in_pieces() { return file_->sync(/*in_pieces=*/tru
 
 void WriteBehind::before_write(sqlite::DatabaseFile file, std::uint64_t offset,
                                std::uint64_t size) {
-  next_.before_write(file, offset, size);
+  if (next_ != nullptr) next_->before_write(file, offset, size);
   if (file != which_ || !file_ || !file_->note(offset, size, unsynced_bytes_max_)) return;
   // The next sync returns the error.
   executor_.post([synced = file_] { (void)synced->sync(/*in_pieces=*/true); });

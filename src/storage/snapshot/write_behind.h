@@ -21,9 +21,9 @@ namespace rqlite::snapshot {
 class WriteBehind final : public sqlite::FileWatcher {
  public:
   // Starts a sync on `executor` whenever `unsynced_bytes_max` have been written since the last one.
-  // `next` hears of all changes, too. It must outlive *this, as must `executor`.
+  // `next`, unless it is null, hears of all changes too. It must outlive *this, as must `executor`.
   WriteBehind(sqlite::DatabaseFile which, std::uint64_t unsynced_bytes_max, Executor& executor,
-              sqlite::FileWatcher& next);
+              sqlite::FileWatcher* next);
 
   void open(std::shared_ptr<File> file);
   void close() { file_.reset(); }
@@ -34,7 +34,7 @@ class WriteBehind final : public sqlite::FileWatcher {
 
   void before_write(sqlite::DatabaseFile file, std::uint64_t offset, std::uint64_t size) override;
   void before_truncate(sqlite::DatabaseFile file, std::uint64_t size) override {
-    next_.before_truncate(file, size);
+    if (next_ != nullptr) next_->before_truncate(file, size);
   }
 
  private:
@@ -43,7 +43,7 @@ class WriteBehind final : public sqlite::FileWatcher {
   const sqlite::DatabaseFile which_;
   const std::uint64_t unsynced_bytes_max_;
   Executor& executor_;
-  sqlite::FileWatcher& next_;
+  sqlite::FileWatcher* const next_;
   std::shared_ptr<SyncedFile> file_;  // shared with a sync that has not ended
 };
 

@@ -295,8 +295,17 @@ class Connection {
   // because freeing it at once may take seconds. Precondition: is_autocommit().
   void cut_wal();
 
+  // Drops the frames among the WAL's last `frames` whose pages were written again, if there are
+  // `obsolete_min` or more. No checkpoint may have seen them. New reads wait meanwhile. False: a
+  // transaction is open, here or elsewhere. After an error, nobody can read the database any more.
+  Result<bool> compact_wal(std::uint32_t frames, std::uint32_t obsolete_min);
+
+  // Any thread may call these two, on a connection that has read the database.
   // Whether another process has the database open.
   [[nodiscard]] bool is_open_elsewhere() const;
+  // Makes other processes wait before their first read, for up to ten seconds, or ends that. False:
+  // one has read the database already, and still has it open.
+  [[nodiscard]] bool keep_others_out(bool keeps) const;
 
   // The page size of the database file.
   Result<std::uint64_t> page_bytes();

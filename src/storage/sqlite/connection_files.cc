@@ -2,6 +2,7 @@
 #include <sqlite3.h>
 
 #include <cstdint>
+#include <string>
 
 #include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
@@ -55,6 +56,20 @@ void Connection::cut_wal() {
 }
 
 bool Connection::is_open_elsewhere() const { return rqlite_is_open_elsewhere(database_) != 0; }
+
+bool Connection::keep_others_out(bool keeps) const {
+  return rqlite_keep_others_out(database_, keeps ? 1 : 0) != 0;
+}
+
+Result<bool> Connection::compact_wal(std::uint32_t frames, std::uint32_t obsolete_min) {
+  const std::uint64_t commits = wal_position().commits;
+  const int code = rqlite_compact_published(database_, frames, obsolete_min);
+  if (code == SQLITE_BUSY) return false;
+  if (code != SQLITE_OK)
+    return Status(Code::kFailed, std::string("compact the WAL: ") + sqlite3_errstr(code));
+  wal_position_ = {static_cast<std::uint32_t>(rqlite_wal_frames(database_)), commits};
+  return true;
+}
 
 Result<std::uint64_t> Connection::page_bytes() { return number_of("PRAGMA page_size"); }
 

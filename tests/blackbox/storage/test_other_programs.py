@@ -3,43 +3,14 @@ close it, no write is lost or doubled."""
 
 import os
 import shutil
-import subprocess
 
 import pytest
 
-# A process of its own, because tests may have loaded the server's SQLite into this one.
-PROGRAM = """
-import sqlite3, sys
-database = sqlite3.connect(sys.argv[1], isolation_level=None)
-for line in sys.stdin:
-    try:
-        print(database.execute(line).fetchall(), flush=True)
-    except sqlite3.Error as error:
-        print(error, flush=True)
-database.close()
-"""
+from other_program import OtherProgram
+
 COUNTED = "SELECT n, (SELECT count(*) FROM l) FROM c"
 MUST_REOPEN = "unable to open database file"
 NOBODY = 65534
-
-
-class OtherProgram:
-    """Holds the database of a node open with the system's SQLite until close()."""
-
-    def __init__(self, node, **identity):
-        # The system's Python, which every user may run.
-        self.process = subprocess.Popen(["/usr/bin/python3", "-c", PROGRAM, node.data / "db.sqlite"],
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, **identity)
-
-    def run(self, sql):
-        self.process.stdin.write(sql + "\n")
-        self.process.stdin.flush()
-        return self.process.stdout.readline().strip()
-
-    def close(self):
-        self.process.stdin.close()
-        assert self.process.wait(30) == 0
-        self.process.stdout.close()
 
 
 def begin(node):

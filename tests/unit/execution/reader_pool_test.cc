@@ -286,5 +286,28 @@ TEST_F(ReaderPoolTest, ReadersKnowAlterColumnFromTheFourthLevel) {
   EXPECT_EQ(error_at(command::kFourthLevel), "no such column: b");
 }
 
+TEST_F(ReaderPoolTest, ReadThatIgnoresItsEndIsCutOffAndThenNotAwaited) {
+  int cuts = 0;
+  const std::optional<ReaderPool::Reader> reader = pool_->try_take();
+  reader->on_stuck([&cuts] { cuts++; });
+  clock_.advance(2s);
+  pool_->end_reads(clock_.now() - 1s, "ended");
+  EXPECT_STREQ(reader->connection().ended(), "ended");
+  EXPECT_EQ(cuts, 0);
+  clock_.advance(1s);
+  pool_->await_reads(1s, "ended");
+  EXPECT_EQ(cuts, 1);
+}
+
+TEST_F(ReaderPoolTest, ShortReadIsAwaitedAndNotEnded) {
+  std::optional<ReaderPool::Reader> reader = pool_->try_take();
+  pool_->keep_out(true);
+  std::future<void> awaited = std::async([this] { pool_->await_reads(1s, "ended"); });
+  EXPECT_EQ(value(*reader, "SELECT a FROM t"), "1");
+  EXPECT_EQ(awaited.wait_for(0s), std::future_status::timeout);
+  reader.reset();
+  awaited.get();
+}
+
 }  // namespace
 }  // namespace rqlite::execution

@@ -329,7 +329,7 @@ Status MachineOnDisk::open() {
   if (!record.ok()) return record.error();
   auto writer = execution::Writer::open(
       {.path = paths_.main(),
-       .connection = {.foreign_keys = options_.foreign_keys, .base_vfs = vfs_.name()},
+       .connection = {.foreign_keys = options_.foreign_keys, .base_vfs = wal_vfs_.name()},
        .capture = capture_ ? &*capture_ : nullptr,
        .clock = clock_},
       record->state.session);
@@ -356,8 +356,10 @@ Status MachineOnDisk::open() {
                                                   [](bool) {},
                                                   [this] { reads_ended_++; },
                                                   {},
-                                                  options_.observer},
-                                                 paths_, options_.snapshots, *record, vfs_.name());
+                                                  options_.observer,
+                                                  {},
+                                                  options_.await_reads},
+                                                 paths_, options_.snapshots, *record, wal_vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
   applied_ = std::make_unique<AppliedIndex>();
@@ -471,7 +473,7 @@ Status MachineOnDisk::begin_snapshot() {
   return poll();
 }
 
-std::string MachineOnDisk::dump() { return dump_database(paths_.main(), vfs_.name()); }
+std::string MachineOnDisk::dump() { return dump_database(paths_.main(), wal_vfs_.name()); }
 
 std::string MachineOnDisk::kept() {
   std::string text;

@@ -20,6 +20,7 @@
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
+#include "storage/sqlite/files/wal_vfs.h"
 
 namespace rqlite::replica {
 
@@ -116,6 +117,7 @@ class MachineOnDisk {
     bool helper_is_slow = false;  // it runs one job after each entry, or while snapshot() waits
     snapshot::Observer* observer = nullptr;
     std::function<Resources()> measure = {};
+    std::function<void()> await_reads = {};  // as in snapshot::SnapshotDependencies
   };
   MachineOnDisk(SimFileSystem& files, Options options)
       : files_(files), vfs_(files), options_(options), helper_(options.helper_is_slow) {
@@ -166,6 +168,8 @@ class MachineOnDisk {
   [[nodiscard]] execution::Writer& writer() { return *writer_; }
   [[nodiscard]] FakeClock& clock() { return clock_; }
   [[nodiscard]] const char* vfs_name() const { return vfs_.name(); }
+  // For connections to the machine's own database that must see the WAL's buffer.
+  [[nodiscard]] sqlite::WalVfs& wal_vfs() { return wal_vfs_; }
   std::uint64_t take_largest_temporary_bytes() { return vfs_.take_largest_temporary_bytes(); }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
 
@@ -186,6 +190,7 @@ class MachineOnDisk {
  private:
   SimFileSystem& files_;
   SimVfs vfs_;
+  sqlite::WalVfs wal_vfs_{vfs_.name()};
   const Options options_;
   const snapshot::DatabaseFiles paths_{"/data"};
   FakeClock clock_;

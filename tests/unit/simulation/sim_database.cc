@@ -74,6 +74,9 @@ constexpr std::uint64_t kSmallWalBytes = 256 << 10;
 // Such a member empties its WAL between batches, and applies many entries alone.
 bool is_short_of_space(raft::RaftId id) { return id == raft::RaftId(3); }
 
+// Members keep different parts of a statement's journal in memory: none, or a few pages.
+std::uint64_t memory_bytes_of(raft::RaftId id) { return id.value() % 3 * 1'500'000; }
+
 raft::Snapshot raft_snapshot(const snapshot::SnapshotRecord& record) {
   return {record.index, record.term, record.conf_state, encode_snapshot_record(record)};
 }
@@ -124,7 +127,8 @@ Status SimDatabase::open(const snapshot::SnapshotRecord& founded) {
           .changes_bytes_max = 300,
           .measure =
               [this] {
-                return replica::Resources{.free_bytes = is_short_of_space(id_) ? 0 : UINT64_MAX};
+                return replica::Resources{.memory_bytes = memory_bytes_of(id_),
+                                          .free_bytes = is_short_of_space(id_) ? 0 : UINT64_MAX};
               },
           .small_wal_bytes = kSmallWalBytes / 4});
   replica::Applier::Listener& listener = *this;
@@ -150,7 +154,7 @@ Status SimDatabase::open_changes(const snapshot::SnapshotRecord& record) {
 Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   Random& random = world_.random;
   auto writer = execution::Writer::open({.path = paths_.main(),
-                                         .connection = {.base_vfs = vfs_},
+                                         .connection = {.base_vfs = wal_vfs_.name()},
                                          .capture = capture_ ? &*capture_ : nullptr,
                                          .clock = world_.clock},
                                         record.state.session);
@@ -165,7 +169,7 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
   journal_ = std::move(*journal);
   readers_ = std::make_unique<execution::ReaderPool>(
       execution::ReaderPool::Options{.path = paths_.main(),
-                                     .connection = {.base_vfs = vfs_},
+                                     .connection = {.base_vfs = wal_vfs_.name()},
                                      .alarm = alarm_,
                                      .clock = world_.clock});
   snapshot::SnapshotOptions options;
@@ -189,6 +193,13 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
     if (random.chance(0.5)) options.wal_bytes_kept = random.below(100'000);
     options.wal_bytes_freed_at_once = 10'000 + random.below(500'000);
   }
+  // In most lives the end of the WAL is in memory, and in some the buffer overflows.
+  if (random.chance(0.8)) {
+    options.wal_buffer_bytes_max = 20'000 + random.below(random.chance(0.5) ? 100'000 : 2'000'000);
+    options.compaction_bytes_min = random.below(100'000);
+    options.compacts_after_each_round = random.chance(0.7);
+  }
+  options.idle_max = std::chrono::milliseconds(random.below(5000));
   // In some lives, snapshots see only one free page, and drain the WAL whenever the database grows.
   const std::uint64_t free_bytes_max = random.chance(0.3) ? kPageBytes : UINT64_MAX;
   options.drain_free_bytes_min = kPageBytes;
@@ -202,8 +213,8 @@ Status SimDatabase::open_files(const snapshot::SnapshotRecord& record) {
        [this](const snapshot::SnapshotRecord& taken, bool replaced) { on_taken(taken, replaced); },
        [this](bool out) { readers_->keep_out(out); }, [] {},
        [this] { return changes_ ? changes_->queue().sync() : Status(); }, &history_.observer(),
-       free_bytes},
-      paths_, options, record, vfs_);
+       free_bytes, /*await_reads=*/[] {}},
+      paths_, options, record, wal_vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
   return {};
@@ -213,7 +224,12 @@ raft::Snapshot SimDatabase::snapshot() const { return raft_snapshot(snapshotter_
 
 std::string SimDatabase::text() {
   const Respite respite(files_);
-  return replica::dump_database(paths_.main(), vfs_);
+  return replica::dump_database(paths_.main(), wal_vfs_.name());
+}
+
+const char* SimDatabase::let_program_in() {
+  (void)wal_vfs_.buffer()->flush();  // after an error, it shares the buffer
+  return wal_vfs_.name();
 }
 
 void SimDatabase::check_past() {
@@ -347,6 +363,8 @@ void SimDatabase::work_on_applier() {
   if (phase == kLateRound && machine_->phase() != kLateRound) world_.figures.late_commits++;
   if (phase != kRanAhead && machine_->phase() == kRanAhead) world_.figures.runs_ahead++;
   work_due_ = applier_->due();
+  const std::uint64_t compactions = snapshotter_->counters().compactions;
+  world_.figures.compactions += compactions - std::exchange(compactions_, compactions);
   if (!was_stalled && !applier_->stalled().ok()) world_.figures.stalls++;
   if (snapshotter_->writes_resume_at() > world_.clock.now()) {
     world_.figures.pauses++;
@@ -406,7 +424,7 @@ void SimDatabase::look_for_load() {
 
 void SimDatabase::on_scrub_step(raft::Index at, const command::ScrubStep& step) {
   const Respite respite(files_);
-  auto reader = sqlite::Connection::open_reader(paths_.main(), false, vfs_);
+  auto reader = sqlite::Connection::open_reader(paths_.main(), false, wal_vfs_.name());
   if (!reader.ok() || !(*reader)->execute("BEGIN").ok()) return;
   const Result<execution::ContentDigest> digest =
       execution::digest_content(**reader, step.from, step.bytes_max);

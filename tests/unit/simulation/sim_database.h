@@ -32,6 +32,7 @@
 #include "storage/snapshot/set_aside.h"
 #include "storage/snapshot/snapshotter.h"
 #include "storage/sqlite/changes/change_capture.h"
+#include "storage/sqlite/files/wal_vfs.h"
 
 namespace rqlite::simulation {
 
@@ -54,6 +55,8 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   void listen(replica::BatchListener* listener) { machine_->listen(listener); }
   [[nodiscard]] snapshot::SetAside& set_aside() { return set_aside_; }
   [[nodiscard]] const snapshot::DatabaseFiles& paths() const { return paths_; }
+  // Flushes the WAL's buffer, as when another program arrives. Returns the VFS for that program.
+  const char* let_program_in();
   // Null if this cluster captures no changes.
   [[nodiscard]] SimChanges* changes() { return changes_.get(); }
   // SQLite gets no more memory after `allocations` while the next entries are applied.
@@ -151,10 +154,12 @@ class SimDatabase final : public raft::StateMachine, private replica::Applier::L
   std::optional<sqlite::ChangeCapture> capture_;
   std::unique_ptr<SimChanges> changes_;
   SimHistory history_{id_, files_, vfs_, world_};
+  sqlite::WalVfs wal_vfs_{vfs_};
   std::unique_ptr<execution::Writer> writer_;
   std::unique_ptr<execution::ReaderPool> readers_;
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;
-  std::uint64_t drained_ = 0;  // of its snapshots, already in the figures
+  std::uint64_t drained_ = 0;      // of its snapshots, already in the figures
+  std::uint64_t compactions_ = 0;  // likewise
   std::unique_ptr<replica::Machine> machine_;
   std::unique_ptr<replica::Applier> applier_;
 

@@ -100,7 +100,7 @@ void SimNode::open_elsewhere(Random& random) {
     (void)files_.remove(kPaths.wal());
     return;
   }
-  other_program_.emplace(kPaths.main(), vfs_.name());
+  other_program_.emplace(kPaths.main(), database_->let_program_in());
   closes_at_ms_ = world_.now_ms + 1 + random.below(1000);
 }
 

@@ -52,14 +52,15 @@ struct SimWorld {
   };
 
   struct Figures {
-    std::uint64_t seconds = 0;    // of the simulated clock
-    std::uint64_t entries = 0;    // applied by all members
-    std::uint64_t pauses = 0;     // of members whose writes have outrun a snapshot
-    std::uint64_t stalls = 0;     // members that waited for disk space
-    std::uint64_t snapshots = 0;  // taken
-    std::uint64_t drains = 0;     // snapshots without space for a checkpoint
-    std::uint64_t installed = 0;  // of other members
-    std::uint64_t compared = 0;   // contents of two members at the same index
+    std::uint64_t seconds = 0;      // of the simulated clock
+    std::uint64_t entries = 0;      // applied by all members
+    std::uint64_t pauses = 0;       // of members whose writes have outrun a snapshot
+    std::uint64_t stalls = 0;       // members that waited for disk space
+    std::uint64_t snapshots = 0;    // taken
+    std::uint64_t compactions = 0;  // of the WAL's buffer
+    std::uint64_t drains = 0;       // snapshots without space for a checkpoint
+    std::uint64_t installed = 0;    // of other members
+    std::uint64_t compared = 0;     // contents of two members at the same index
     std::uint64_t starts = 0;
     std::uint64_t stops = 0;           // that told clients
     std::uint64_t deaths_by_disk = 0;  // crashes during an operation

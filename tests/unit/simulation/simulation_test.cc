@@ -76,6 +76,7 @@ void add_figures(SimCluster::Load load, const SimCluster& cluster, Sum& sum) {
   sum["early batches"] += figures.early_batches;
   sum["stalls"] += figures.stalls;
   sum["snapshots"] += figures.snapshots;
+  sum["compactions"] += figures.compactions;
   sum["drains"] += figures.drains;
   sum["installed"] += figures.installed;
   sum["compared"] += figures.compared;

@@ -76,14 +76,34 @@ TEST_F(SnapshotScheduleTest, ManyViewsKeepTheWalSmall) {
 
 TEST_F(SnapshotScheduleTest, LongReplayWantsASnapshotUntilOneIsTaken) {
   options_.replay_max = 2s;
-  schedule_.note_applied(1, 1999ms);
+  schedule_.note_applied({}, 1, 1999ms);
   EXPECT_FALSE(wants(0s, {.entries = 1}));
-  schedule_.note_applied(1, 1ms);
+  schedule_.note_applied({}, 1, 1ms);
   schedule_.note_begun();
   schedule_.retry_at(TimePoint(1s));
   EXPECT_TRUE(wants(1s, {.entries = 1}));
   schedule_.note_taken(TimePoint(1s));
   EXPECT_FALSE(wants(1s, {.entries = 1}));
+}
+
+TEST_F(SnapshotScheduleTest, ChangesWantASnapshotOnceTheNodeIsIdle) {
+  options_.idle_max = 1min;
+  schedule_.note_applied(TimePoint(1h), 1, {});
+  schedule_.note_applied(TimePoint(1h + 50s), 1, {});
+  EXPECT_FALSE(wants(1h + 109s, {.entries = 2, .wal_bytes = 1}));
+  EXPECT_TRUE(wants(1h + 110s, {.entries = 2, .wal_bytes = 1}));
+  EXPECT_FALSE(wants(2h, {.entries = 2})) << "these entries have changed nothing";
+}
+
+TEST_F(SnapshotScheduleTest, ATrickleOfWritesWantsASnapshotWhenItsFirstIsOld) {
+  options_.age_max = 10min;
+  schedule_.note_applied(TimePoint(1h), 1, {});
+  schedule_.note_applied(TimePoint(1h + 9min), 1, {});
+  EXPECT_FALSE(wants(1h + 599s, {.entries = 2, .wal_bytes = 1}));
+  EXPECT_TRUE(wants(1h + 10min, {.entries = 2, .wal_bytes = 1}));
+  schedule_.note_taken(TimePoint(1h + 10min));
+  schedule_.note_applied(TimePoint(2h), 1, {});
+  EXPECT_FALSE(wants(2h + 1min, {.entries = 1, .wal_bytes = 1}));
 }
 
 }  // namespace

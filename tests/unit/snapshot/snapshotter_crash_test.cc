@@ -20,7 +20,8 @@ using replica::replacement_by_pieces;
 // The workload of the crash tests: inserts, deletes that free pages, a vacuum, requests with kept
 // results, a reader that blocks for a while, and snapshots of both kinds.
 // With kMoves, the reader counts as one of another process, and the database moves to new files.
-enum class Steps { kTwo, kTwoWithWritesBetween, kOneHeld, kMoves };
+// With kBuffered, the end of the WAL is in a small buffer, which is compacted after each entry.
+enum class Steps { kTwo, kTwoWithWritesBetween, kOneHeld, kMoves, kBuffered };
 
 class SnapshotCrashTest : public ::testing::TestWithParam<Steps> {
  protected:
@@ -31,6 +32,10 @@ class SnapshotCrashTest : public ::testing::TestWithParam<Steps> {
       options.snapshots.held_outcomes_bytes_max = 0;
     }
     options.helper_is_slow = GetParam() == Steps::kTwoWithWritesBetween;
+    if (GetParam() == Steps::kBuffered) {
+      options.snapshots.wal_buffer_bytes_max = 40'000;
+      options.snapshots.compacts_after_each_round = true;
+    }
     if (GetParam() == Steps::kTwo) {
       options.snapshots.unsynced_wal_bytes_max = 20'000;
       options.snapshots.unsynced_main_bytes_max = 8'000;
@@ -107,8 +112,8 @@ class SnapshotCrashTest : public ::testing::TestWithParam<Steps> {
       const std::size_t i = machine.index();
       RETURN_IF_ERROR(machine.apply(entries[i]));
       if (i == 5) {
-        auto opened =
-            sqlite::Connection::open_reader(machine.paths().main(), false, machine.vfs_name());
+        auto opened = sqlite::Connection::open_reader(machine.paths().main(), false,
+                                                      machine.wal_vfs().name());
         if (!opened.ok()) return opened.error();
         reader = std::move(*opened);
         if (!reader->execute("BEGIN; SELECT 1 FROM sqlite_schema").ok())
@@ -116,7 +121,7 @@ class SnapshotCrashTest : public ::testing::TestWithParam<Steps> {
       }
       if (i == 9) reader.reset();
       machine.clock().advance(std::chrono::seconds(1));
-      if (i % 3 == 1) {
+      if (i % (GetParam() == Steps::kBuffered ? 7 : 3) == 1) {
         const Status taken = i % 2 == 0 ? machine.begin_snapshot() : machine.snapshot();
         if (!taken.ok() && taken.code() != Code::kUnavailable) return taken;
       }
@@ -139,6 +144,8 @@ TEST_P(SnapshotCrashTest, ACrashAtEveryStepLosesNothing) {
     ASSERT_TRUE(run(machine, entries).ok());
     wanted = content_of(machine);
     steps = files.operations();
+    const std::uint64_t compactions = machine.snapshotter().counters().compactions;
+    ASSERT_EQ(compactions > 3, GetParam() == Steps::kBuffered) << compactions;
   }
   {
     SimFileSystem files;
@@ -289,7 +296,7 @@ TEST_P(SnapshotCrashTest, AFullDiskAtEveryStepLosesNothing) {
 
 INSTANTIATE_TEST_SUITE_P(, SnapshotCrashTest,
                          ::testing::Values(Steps::kTwo, Steps::kTwoWithWritesBetween,
-                                           Steps::kOneHeld, Steps::kMoves));
+                                           Steps::kOneHeld, Steps::kMoves, Steps::kBuffered));
 
 // Without changed pages there is no intent, so only the last record names the new journal.
 TEST_F(SnapshotterTest, OldJournalStaysUntilARecordNamesTheNewOne) {

@@ -105,7 +105,7 @@ TEST_F(SnapshotterTest, ALargeWalShrinksInPiecesOnceItRestarted) {
   const std::uint64_t large = wal_bytes();
   ASSERT_GT(large, 300'000u);
   ASSERT_TRUE(machine.snapshot().ok());
-  machine.clock().advance(1s);
+  machine.clock().advance(100ms);
   ASSERT_TRUE(machine.poll().ok());
   EXPECT_EQ(wal_bytes(), large);  // a reader may still need all of it
   ASSERT_TRUE(machine.apply(entries.emplace_back(insert_row(100))).ok());
@@ -485,7 +485,7 @@ TEST_F(SnapshotterTest, WalGrowsOnlyWhileARestartStaysShort) {
   EXPECT_TRUE(snapshotter.is_idle());
   EXPECT_EQ(machine.snapshot_index(), 0U);
 
-  snapshotter.note_applied(0, options.snapshots.replay_max);
+  snapshotter.note_applied({.replay_takes = options.snapshots.replay_max});
   ASSERT_TRUE(snapshotter.poll(machine.machine().now()).ok());
   EXPECT_EQ(machine.snapshot_index(), 1U);
 }

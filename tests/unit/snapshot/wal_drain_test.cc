@@ -129,6 +129,28 @@ TEST(WalDrainTest, StartFinishesASnapshotWhoseCheckpointDoesNotFit) {
   EXPECT_EQ(node.machine.dump(), node.content);
 }
 
+TEST(WalDrainTest, EndsAlthoughOtherFilesTakeAllSpaceThatItFrees) {
+  CrowdedNode node(/*drain_from=*/UINT64_MAX);
+  ASSERT_EQ(node.machine.snapshot().code(), Code::kDiskFull);  // which leaves an intent
+  node.machine.close();
+  {
+    const DatabaseFiles& paths = node.machine.paths();
+    SlotFile slot = *SlotFile::open(node.files, paths.snapshot(), {});
+    SnapshotRecord record = *decode_snapshot_record(slot.value());
+    const std::unique_ptr<File> main = *node.files.open(paths.main(), FileSystem::Open::kExisting);
+    const std::unique_ptr<File> wal = *node.files.open(paths.wal(), FileSystem::Open::kExisting);
+    const auto free_bytes = [&]() -> std::uint64_t {
+      if (record.phase == SnapshotRecord::Phase::kDrain)
+        node.files.set_capacity(node.files.used_bytes());
+      return *node.files.free_bytes("/data");
+    };
+    ASSERT_EQ(WalDrain(*main, *wal, slot, record).run(free_bytes).text(), "");
+  }
+  node.files.set_capacity(std::nullopt);
+  ASSERT_TRUE(node.machine.open().ok());
+  EXPECT_EQ(node.machine.dump(), node.content);
+}
+
 TEST(WalDrainTest, CrashAtEveryStepLosesNothing) {
   for (const std::uint64_t seed : seeds(3)) {
     int resumed = 0;

@@ -30,25 +30,25 @@ TEST(WalWatchTest, WarnsOfAnotherProgramAtEachQuarterOfTheLimit) {
   set_reader("1: POSIX  ADVISORY  READ 20 fe:01:" + inode + " 124 124\n");
 
   CapturedLog log;
-  WalWatch watch(files, paths, 4000);
+  WalWatch watch(files, paths);
   std::uint64_t blocked = 0;
   set_size(999);
-  watch.look(++blocked);
+  watch.look(++blocked, 4000);
   EXPECT_THAT(log.lines(), IsEmpty());
   set_size(1000);
-  watch.look(blocked);
+  watch.look(blocked, 4000);
   EXPECT_THAT(log.lines(), IsEmpty()) << "no snapshot was blocked";
-  watch.look(++blocked);
+  watch.look(++blocked, 4000);
   EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("sqlite3 (process 20)")));
   set_size(1999);
-  watch.look(++blocked);
+  watch.look(++blocked, 4000);
   EXPECT_THAT(log.lines(), IsEmpty());
   set_size(2000);
-  watch.look(++blocked);
+  watch.look(++blocked, 4000);
   EXPECT_THAT(log.lines(), ElementsAre(HasSubstr("/data/db.sqlite-wal has grown to 2.0 kB")));
   set_reader("");
   set_size(4000);
-  watch.look(++blocked);
+  watch.look(++blocked, 4000);
   EXPECT_THAT(log.lines(), IsEmpty()) << "the node's own reads are no reason";
 }
 

@@ -47,7 +47,7 @@ class WriteBehindTest : public ::testing::Test, private Executor, private sqlite
   const std::shared_ptr<SyncedFile> file_ = std::make_shared<SyncedFile>();
   std::vector<std::move_only_function<void()>> jobs_;
   int heard_ = 0;
-  WriteBehind behind_{DatabaseFile::kWal, 3 * kPage, *this, *this};
+  WriteBehind behind_{DatabaseFile::kWal, 3 * kPage, *this, this};
 
  private:
   void post(std::move_only_function<void()> work) override { jobs_.push_back(std::move(work)); }

@@ -85,6 +85,9 @@ class BackupReply {
   // because it would keep `on_progress` from ending the backup.
   void watch(OnBackupProgress on_progress) { on_progress_ = std::move(on_progress); }
 
+  // Makes a write() that waits for the client fail. From any thread.
+  void cut_off() { reply_->cut_body(); }
+
   // The size of the whole body, before the first write().
   void expect(std::uint64_t bytes) {
     total_bytes_ = bytes;
@@ -217,6 +220,8 @@ void backup_here(LocalNode& node, const net::Request& request, std::shared_ptr<n
     return node.database().on_reader(
         [&node, to](const Result<execution::ReaderPool::Reader>& reader) {
           if (!reader.ok()) return to->finish(reader.error());
+          // A vacuumed copy is sent after its read.
+          if (to->options().format == Format::kSql) reader->on_stuck([to] { to->cut_off(); });
           to->finish(send_rebuilt(node.directory(), reader->connection(), *to));
         });
   }

@@ -180,7 +180,7 @@ Status run_undo(LocalNode& node, const UndoRequest& asked, history::Service::Con
   const auto summary =
       history::summarize_range(*catalog, asked.options.range, asked.author, job.progress());
   if (!summary.ok()) return summary.error();
-  RETURN_IF_ERROR(live.open_reader());
+  RETURN_IF_ERROR(live.open_reader([&reply] { reply.cut_body(); }));
   {
     undo::Undo undo(asked.options, **past, live, job.progress());
     RETURN_IF_ERROR(answer_undo(asked, *summary, undo, reply));

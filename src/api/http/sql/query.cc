@@ -69,6 +69,7 @@ class QueryReply final : public execution::QuerySink {
   bool is_wanted() override {
     return !is_cut_ && !gone_.stop_requested() && !to_.reply->stop_switch().is_on();
   }
+  void cut_off() override { to_.reply->cut_body(); }
   bool post(std::move_only_function<void()> work) override {
     to_.reply->post(std::move(work));
     return true;

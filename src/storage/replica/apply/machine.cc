@@ -184,7 +184,7 @@ Status Machine::begin_round() {
   // A lone batch would wait for a successor that does not come.
   round_.may_be_late = todo_.size() > 1 || round_.began - round_.idle_since <=
                                                round_.took + options_.late_commit.idle_max;
-  round_.took = round_.idled = {};
+  round_.took = round_.statements_took = round_.idled = {};
   round_.has_waited = false;
   round_.wal_bytes_before = snapshotter_.wal_bytes_now();
   // If readers have prevented the checkpoint, smaller rounds would only write more.
@@ -201,8 +201,10 @@ Status Machine::begin_round() {
   work.push_back(std::move(**first));
   groups_.start(std::move(work), wants_effects(), [this]() -> std::optional<Work> {
     end_entry();
-    if (todo_.empty() || is_round_full()) return std::nullopt;
-    return std::move(*take_entry());
+    std::optional<Work> next =
+        todo_.empty() || is_round_full() ? std::nullopt : std::move(*take_entry());
+    if (!next) count_statements();
+    return next;
   });
   return {};
 }
@@ -216,6 +218,16 @@ void Machine::end_entry() {
     round_.may_be_late = false;
   if (round_.admissions.back().ticket.place) round_.idle_since = writer_.clock().now();
   if (round_.may_be_late) applied_.note_executed(round_.entries.back().index);
+}
+
+Nanos Machine::thread_time() const {
+  return options_.thread_time != nullptr ? options_.thread_time()
+                                         : writer_.clock().now().time_since_epoch();
+}
+
+void Machine::count_statements() {
+  if (const std::optional<Nanos> since = std::exchange(round_.uncounted_since, std::nullopt))
+    round_.statements_took += thread_time() - *since;
 }
 
 bool Machine::is_round_full() {
@@ -357,12 +369,15 @@ Status Machine::run_round(bool may_wait) {
   if (const std::optional<OpenEntry> open = std::exchange(open_, std::nullopt);
       groups_.has_run_ahead()) {
     began -= open->took;
+    round_.statements_took += open->took;
     wal_before = open->wal_bytes_before;
     commits_before = open->commits_before;
   }
+  round_.uncounted_since = thread_time();
   const Status status = groups_.run([this, may_wait] {
     return may_wait && todo_.empty() && !is_round_full() && writer_.clock().now() < commit_due();
   });
+  count_statements();
   end_entry();
   round_.has_committed |= writer_.commits() != commits_before;
   // Otherwise, soon after a long write, the queues would take a late commit for more of that write.
@@ -459,7 +474,11 @@ void Machine::finish_round(std::uint64_t wal_bytes) {
     if (options_.on_members) options_.on_members(now_);
   }
   appended_at_ = round_.appended_at;
-  snapshotter_.note_applied(round_.bytes, round_.took);
+  // A replay gives many small rounds one commit, and does not wait for the processor between them.
+  const bool is_small = wal_bytes < kRoundEndsAtBytes;
+  snapshotter_.note_applied({.log_bytes = round_.bytes,
+                             .wal_bytes = wal_bytes,
+                             .replay_takes = is_small ? round_.statements_took : round_.took});
   space_.note_round(round_.bytes, wal_bytes, round_.took);
   if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, round_.took);
   if (options_.on_batch) options_.on_batch();

@@ -75,6 +75,8 @@ class Machine {
     SkippedRequests skipped = {};             // only in a recovery, which makes a new cluster
     std::function<Resources()> measure = {};  // this node's resources; null: no limits
     std::uint64_t small_wal_bytes = 1 << 20;  // up to this size, make_space() ignores a WAL
+    // The processor time of the calling thread so far; null: the writer's clock stands for it.
+    Nanos (*thread_time)() = nullptr;
   };
 
   // All must outlive *this. `self` is this node; `state` is `snapshotter`'s last record.
@@ -181,7 +183,11 @@ class Machine {
     std::uint64_t wal_bytes_before = 0;
     std::uint64_t wal_bytes_counted = 0;  // of those, by has_filled_wal()
     TimePoint began;
-    Nanos took{0};            // without the time that it has waited
+    Nanos took{0};  // without the time that it has waited
+    // The processor time of its statements, without the commit after the last one.
+    Nanos statements_took{0};
+    // The thread's time from which that has not been counted yet, while the round runs.
+    std::optional<Nanos> uncounted_since;
     bool is_running = false;  // its last entry
     TimePoint idle_since;
     Nanos idled{0};            // between its entries
@@ -223,6 +229,9 @@ class Machine {
   Result<std::optional<execution::GroupApply::Work>> take_entry();
   // Call when the last entry of the round has run, before its commit.
   void end_entry();
+  [[nodiscard]] Nanos thread_time() const;
+  // Brings Round::statements_took up to date, until the round runs again.
+  void count_statements();
   [[nodiscard]] bool is_round_full();
   // Whether the next entry might not fit beside what the round has written.
   [[nodiscard]] bool has_filled_wal();

@@ -40,6 +40,7 @@ void SpacePolicy::measure(TimePoint now) {
   measure_at_ = now + Resources::kMeasureEvery;
   unmeasured_bytes_ = 0;
   writer_.set_cache_bytes(resources_.cache_bytes());
+  snapshotter_.set_wal_bytes_for_reads(resources_.wal_bytes_for_reads());
   if (resources_.free_bytes != UINT64_MAX) free_bytes_ = resources_.usable_bytes();
   // With a margin, because the WAL and the log grow and shrink all the time.
   const bool was_full = is_disk_full_;

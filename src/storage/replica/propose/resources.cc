@@ -128,6 +128,13 @@ std::uint64_t Resources::wal_share(bool blocks_writer) const {
   return std::min(share, beside_it.wal_bytes_max() / 2);
 }
 
+std::uint64_t Resources::wal_bytes_for_reads() const {
+  // A DELETE on a full disk must not end every read.
+  constexpr std::uint64_t kBytesMin = DiskSpace::kReserveBytesMin / 4;
+  // The other half is for the writes that come until the snapshot has ended.
+  return std::max(less(usable_bytes(), reserve_bytes()) / 2, kBytesMin);
+}
+
 bool Resources::is_short_of_space(std::size_t batch_bytes) const {
   // The batch takes space in the log, and has a budget in any case.
   return free_bytes < kAmpleCopies * database_bytes + DiskSpace::kReserveBytesMin +

@@ -76,6 +76,9 @@ struct Resources {
   // well before a lack of space would force one that does.
   [[nodiscard]] std::uint64_t wal_share(bool blocks_writer) const;
 
+  // The size of the WAL from which reads must make way for a snapshot.
+  [[nodiscard]] std::uint64_t wal_bytes_for_reads() const;
+
   [[nodiscard]] std::uint64_t reserve_bytes() const {
     return DiskSpace::reserve_for(database_bytes);
   }

@@ -172,6 +172,7 @@ execution::ReaderPool::Job Reads::job_for(const Waiting& read, raft::Index index
                                     execution::QueryRunner::Writes::kFail, readers_.slow_log());
       // Any read may turn out to be large. Only if there are too many does it matter which are.
       if (reader.try_large()) {
+        reader.on_stuck([&stuck = *sink] { stuck.cut_off(); });
         status = runner.run(query, deadline, *sink, &memory);
       } else if (!runner.run_if_small(query, deadline, *sink, status)) {
         sink->begin(/*may_block=*/false);  // it holds nothing while it waits

@@ -38,8 +38,10 @@ Result<std::unique_ptr<OfflineStore>> OfflineStore::open(Options options, FileSy
 
 Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotRecord& record) {
   RETURN_IF_ERROR(open_outcomes(files_, paths_.raft(), record.state, outcomes_, journal_));
+  sqlite::ConnectionSettings connection = options_.connection;
+  connection.base_vfs = vfs_.name();
   Result<std::unique_ptr<execution::Writer>> writer = execution::Writer::open(
-      {.path = paths_.main(), .connection = options_.connection, .capture = options_.capture},
+      {.path = paths_.main(), .connection = connection, .capture = options_.capture},
       record.state.session);
   if (!writer.ok()) return writer.error();
   writer_ = std::move(*writer);
@@ -51,7 +53,7 @@ Status OfflineStore::open_database(const Clock& clock, const snapshot::SnapshotR
        [](const snapshot::SnapshotRecord&, bool) {}, [](bool) {}, [] {},
        [this] { return options_.changes == nullptr ? Status() : options_.changes->sync(); },
        options_.observer},
-      paths_, at_once, record, options_.connection.base_vfs);
+      paths_, at_once, record, vfs_);
   if (!snapshotter.ok()) return snapshotter.error();
   snapshotter_ = std::move(*snapshotter);
   machine_ = std::make_unique<Machine>(

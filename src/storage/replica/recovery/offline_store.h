@@ -84,6 +84,7 @@ class OfflineStore {
   AppliedIndex applied_;
   dedup::ClientSessions outcomes_;
   std::unique_ptr<dedup::OutcomeJournal> journal_;
+  sqlite::WalVfs vfs_{options_.connection.base_vfs};
   std::unique_ptr<execution::Writer> writer_;
   std::unique_ptr<snapshot::Snapshotter> snapshotter_;
   std::unique_ptr<Machine> machine_;

@@ -134,6 +134,8 @@ void rqlite_id_hook(struct sqlite3* database, void* listener,
 int rqlite_lock_wal(struct sqlite3* database);
 void rqlite_unlock_wal(struct sqlite3* database);
 void rqlite_restart_wal(struct sqlite3* database);
+int rqlite_compact_published(struct sqlite3* database, uint32_t frames, uint32_t obsolete_min);
+int rqlite_keep_others_out(struct sqlite3* database, int keeps);
 
 // added_functions.c
 int rqlite_has_function(struct sqlite3* database, const char* name);

@@ -26,6 +26,10 @@ static const volatile WalIndexHdr *newest_header(Wal *wal) {
   return header;
 }
 
+static int has_newest_header(Wal *wal) {
+  return memcmp(&wal->hdr, (const void *)newest_header(wal), sizeof wal->hdr) == 0;
+}
+
 // SQLITE_BUSY: a reader has the lock for a moment.
 static int take_write_lock(Wal *wal) {
   assert(!wal->writeLock);
@@ -165,25 +169,30 @@ static int drop_frames(Wal *wal, u32 first, Bitvec *obsolete) {
   return code;
 }
 
-// Drops the obsolete ones among the last `frames` frames, which are pending, if there are `obsolete_min` or
-// more. After an error other than SQLITE_BUSY, all of these frames are lost. Precondition: no
-// transaction writes.
-int rqlite_compact_wal(sqlite3 *database, uint32_t frames, uint32_t obsolete_min) {
-  Wal *wal = wal_of(database);
+// Drops the obsolete ones among the last `frames` frames, if there are `obsolete_min` or more. It takes the write
+// lock for that, unless the connection has it.
+static int compact_frames(Wal *wal, u32 frames, u32 obsolete_min) {
   // A connection that has not read the newest commit yet cannot go on from it.
-  if (memcmp(&wal->hdr, wal->pPending->newest, sizeof wal->hdr) != 0) return SQLITE_BUSY;
+  if (!has_newest_header(wal)) return SQLITE_BUSY;
   const u32 first = wal->hdr.mxFrame - frames + 1;
   Bitvec *obsolete = sqlite3BitvecCreate(frames);
   u32 count = 0;
   int code = SQLITE_NOMEM;
   if (obsolete != nullptr) IN_WAL_INDEX(wal, code = find_obsolete_frames(wal, first, obsolete, &count));
   if (code == SQLITE_OK && count >= MAX(obsolete_min, 1)) {
-    code = take_write_lock(wal);
+    const int has_lock = wal->writeLock;
+    if (!has_lock) code = take_write_lock(wal);
     if (code == SQLITE_OK) {
       IN_WAL_INDEX(wal, code = drop_frames(wal, first, obsolete));
-      release_write_lock(wal);
+      if (!has_lock) release_write_lock(wal);
     }
   }
   sqlite3BitvecDestroy(obsolete);
   return code;
+}
+
+// The same for frames that are pending. After an error other than SQLITE_BUSY, all of them are lost.
+// Precondition: no transaction writes.
+int rqlite_compact_wal(sqlite3 *database, uint32_t frames, uint32_t obsolete_min) {
+  return compact_frames(wal_of(database), frames, obsolete_min);
 }
