@@ -5,10 +5,10 @@
 
 #include <atomic>
 #include <cerrno>
+#include <cstdio>
 #include <string>
 
 #include "common/base/log_queue.h"
-#include "common/base/mutex.h"
 #include "common/base/secrets.h"
 
 namespace rqlite {
@@ -29,10 +29,8 @@ std::string line_of(Severity severity, std::string_view component, std::string_v
   return {line.data(), line.size()};
 }
 
-// Not with stdio, whose lock would hold up an exit.
+// Not with stdio, whose lock would hold up an exit while the reader stalls.
 void write_lines(std::string_view lines) {
-  static Mutex mutex;  // so that lines never mix
-  MutexLock lock(mutex);
   while (!lines.empty()) {
     const ssize_t written = ::write(STDERR_FILENO, lines.data(), lines.size());
     if (written < 0 && errno != EINTR) return;  // there is nobody to tell
@@ -50,8 +48,9 @@ std::string note_of_dropped_lines(std::uint64_t count) {
 
 void log_line(Severity severity, std::string_view component, std::string_view text) {
   const std::string line = line_of(severity, component, text);
-  LogQueue* const queue = log_queue;
-  queue == nullptr ? write_lines(line) : queue->add(line);
+  if (LogQueue* const queue = log_queue) return queue->add(line);
+  (void)std::fwrite(line.data(), 1, line.size(), stderr);
+  (void)std::fflush(stderr);
 }
 
 void log_through_queue() {

@@ -63,7 +63,7 @@ snapshot::SnapshotOptions snapshot_options(const Options& options) {
     snapshots.idle_max = 1min;
     snapshots.age_max = kUsualAge;
   }
-  snapshots.wal_buffer_bytes_max = std::min<std::uint64_t>(memory_limit() / 16, 64 << 20);
+  snapshots.wal_buffer_bytes_max = std::min<std::uint64_t>(memory_limit() / 10, 64 << 20);
   snapshots.past_bytes_max = std::min(snapshots.past_bytes_max, memory_limit() / 8);
   return snapshots;
 }

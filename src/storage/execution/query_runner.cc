@@ -63,8 +63,9 @@ bool would_exhaust_ulimit(std::uint64_t bytes) {
 Status too_large_for_memory() {
   return {Code::kTooLarge,
           fmt::format("a value or a row of the result does not fit into this node's memory, which "
-                      "allows {} at most: select it as several rows",
-                      format_bytes(row_bytes_max()))};
+                      "allows {} at most{}: select it as several rows",
+                      format_bytes(row_bytes_max()),
+                      memory_limit_counts_untouched() ? ", and less under its ulimit" : "")};
 }
 
 // Shows a request its own session while this object exists.

@@ -17,20 +17,21 @@ Result<std::unique_ptr<File>> copy_main_file(FileSystem& files, const std::strin
   Result<std::unique_ptr<File>> made = files.open(path, FileSystem::Open::kCreateOrTruncate);
   if (!made.ok()) return made;
   RETURN_IF_ERROR(files.remove(path));
-  const Status copied = copy_main_into(files, path, **made, main, 0, is_wanted);
+  const Status copied =
+      copy_main_into(files, path, **made, main, 0, DiskSpace::Use::kCopy, is_wanted);
   if (copied.ok()) return made;
   free_in_pieces(**made, [] { return true; });
   return copied;
 }
 
 Status copy_main_into(FileSystem& files, const std::string& path, File& copy, File& main,
-                      std::uint64_t growth_bytes, const std::function<bool()>& is_wanted) {
+                      std::uint64_t growth_bytes, DiskSpace::Use use,
+                      const std::function<bool()>& is_wanted) {
   const bool shares = copy.share_blocks_of(main).ok();
   if (shares && growth_bytes == 0) return {};
   const Result<std::uint64_t> size = main.size();
   if (!size.ok()) return size.error();
-  if (!DiskSpace(files, parent_directory(path))
-           .fits(DiskSpace::Use::kCopy, (shares ? 0 : *size) + growth_bytes)) {
+  if (!DiskSpace(files, parent_directory(path)).fits(use, (shares ? 0 : *size) + growth_bytes)) {
     return {Code::kDiskFull, "there is no disk space for a copy of the database"};
   }
   if (shares) return {};

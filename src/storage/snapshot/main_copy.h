@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "common/base/disk_space.h"
 #include "common/base/file_system.h"
 #include "common/base/mutex.h"
 #include "common/base/worker.h"
@@ -21,9 +22,10 @@ Result<std::unique_ptr<File>> copy_main_file(FileSystem& files, const std::strin
                                              const std::function<bool()>& is_wanted);
 
 // The same into `copy`, which was just created at `path` and keeps its name. It must be able to
-// grow by `growth_bytes` afterwards.
+// grow by `growth_bytes` afterwards, and leave the margin of `use`.
 Status copy_main_into(FileSystem& files, const std::string& path, File& copy, File& main,
-                      std::uint64_t growth_bytes, const std::function<bool()>& is_wanted);
+                      std::uint64_t growth_bytes, DiskSpace::Use use,
+                      const std::function<bool()>& is_wanted);
 
 // Frees the disk space of copies after their last reader, on the copier's thread and in pieces: the
 // reader may be a thread that must not block, and freeing much at once holds up the log. Shared by

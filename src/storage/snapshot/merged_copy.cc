@@ -1,5 +1,6 @@
 #include "storage/snapshot/merged_copy.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/file_system.h"
@@ -14,7 +15,8 @@ constexpr std::uint64_t kFramesAtOnce = 256;
 
 }  // namespace
 
-Status MergedCopy::begin(File& main, File& wal, std::uint64_t frames) {
+Status MergedCopy::begin(File& main, File& wal, std::uint64_t frames,
+                         std::uint64_t database_bytes) {
   Bytes header(kWalHeaderBytes, '\0');
   const Result<std::size_t> got = wal.read(0, header.data(), header.size());
   if (!got.ok()) return got.error();
@@ -22,7 +24,11 @@ Status MergedCopy::begin(File& main, File& wal, std::uint64_t frames) {
   Result<std::unique_ptr<File>> file = files_.open(path_, FileSystem::Open::kCreateOrTruncate);
   if (!file.ok()) return file.error();
   file_ = std::move(*file);
-  RETURN_IF_ERROR(copy_main_into(files_, path_, *file_, main, wal_bytes(frames, page_bytes_),
+  const Result<std::uint64_t> main_bytes = main.size();
+  if (!main_bytes.ok()) return main_bytes.error();
+  const std::uint64_t growth_bytes = database_bytes - std::min(database_bytes, *main_bytes);
+  // Without the copy, the WAL would take all the space that rows may have.
+  RETURN_IF_ERROR(copy_main_into(files_, path_, *file_, main, growth_bytes, DiskSpace::Use::kRows,
                                  [this] { return !cancelled_; }));
   return add(wal, frames);
 }

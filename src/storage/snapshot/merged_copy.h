@@ -25,8 +25,8 @@ class MergedCopy {
       : files_(files), path_(std::move(path)), page_bytes_(page_bytes) {}
 
   // Copies `main`, and adds the first `frames` of `wal`, of which the last one ends a transaction.
-  // kDiskFull: there is too little space.
-  Status begin(File& main, File& wal, std::uint64_t frames);
+  // The database has `database_bytes` with them. kDiskFull: there is too little space.
+  Status begin(File& main, File& wal, std::uint64_t frames, std::uint64_t database_bytes);
   // Adds the frames that came since, in the same way. The copy is then durable.
   Status add(File& wal, std::uint64_t frames);
   [[nodiscard]] std::uint64_t frames() const { return frames_; }

@@ -38,8 +38,9 @@ void Relocation::begin(BackgroundJob& job) {
   number_ = random_from_system();
   copy_ =
       std::make_shared<MergedCopy>(deps_.files, paths_.set_aside(number_), files().page_bytes());
-  job.start(deps_.copier, [this, frames = wal_frames()] {
-    return copy_->begin(*files().main(), *files().wal(), frames);
+  const std::uint64_t database_bytes = deps_.writer.connection().checkpointed_bytes();
+  job.start(deps_.copier, [this, frames = wal_frames(), database_bytes] {
+    return copy_->begin(*files().main(), *files().wal(), frames, database_bytes);
   });
 }
 

@@ -36,7 +36,7 @@ bool Schedule::wants_for_age(TimePoint now, const Backlog& backlog) const {
     return limit > Nanos(0) && now >= later(since, limit);
   };
   return now >= next_check_ && backlog.wal_bytes > 0 &&
-         (has_passed(options_.idle_max, last_applied_at_) ||
+         (has_passed(options_.idle_max, written_at_) ||
           has_passed(options_.age_max, first_applied_at_));
 }
 

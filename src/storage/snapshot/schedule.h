@@ -25,7 +25,7 @@ namespace rqlite::snapshot {
 //   - there are `entries_max` entries or `wal_bytes_max` of WAL, and the first entry is some
 //     minutes old. These are the thresholds of the flags, and are checked once in each `interval`.
 //     If the operator has set one, its age is 0
-//   - the WAL has changes, and the last entry is `idle_max` old, or the first one `age_max`. Until
+//   - the WAL has changes, and the last one is `idle_max` old, or the first entry `age_max`. Until
 //     then, a copy of the files lacks them. This is checked once in each `interval`, too
 //
 // Has no thread, lock or clock: the caller passes the time. Not thread-safe.
@@ -60,10 +60,10 @@ class Schedule {
 
   void note_applied(TimePoint now, std::size_t bytes, Nanos replay_takes) {
     if (!std::exchange(has_applied_, true)) first_applied_at_ = now;
-    last_applied_at_ = now;
     log_bytes_ += bytes;
     replay_takes_ += replay_takes;
   }
+  void note_written(TimePoint now) { written_at_ = now; }
   void note_view(std::size_t index_bytes) { view_bytes_ += index_bytes; }
   [[nodiscard]] std::uint64_t log_bytes() const { return log_bytes_; }
   void note_begun() { log_bytes_ = 0; }
@@ -99,7 +99,7 @@ class Schedule {
   // Of the rounds since the last snapshot. Until the first one, the time of that snapshot.
   bool has_applied_ = false;
   TimePoint first_applied_at_;
-  TimePoint last_applied_at_;
+  TimePoint written_at_;  // to the WAL, for the last time
 };
 
 }  // namespace rqlite::snapshot

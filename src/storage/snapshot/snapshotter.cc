@@ -90,7 +90,9 @@ Result<std::unique_ptr<View>> Snapshotter::take_view(raft::Index index) {
 }
 
 void Snapshotter::note_applied(const Round& round) {
-  schedule_.note_applied(deps_.clock.now(), round.log_bytes, round.replay_takes);
+  const TimePoint now = deps_.clock.now();
+  schedule_.note_applied(now, round.log_bytes, round.replay_takes);
+  if (round.wal_bytes > 0) schedule_.note_written(now);
   compactor_.note_written(round.wal_bytes);
   if (is_idle()) schedule_.wake_by(compactor_.due());
 }

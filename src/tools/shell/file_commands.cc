@@ -3,12 +3,15 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "common/age/signature.h"
 #include "common/base/file_system.h"
 #include "common/base/text.h"
+#include "common/sql/scanner.h"
 #include "storage/sqlite/error.h"
+#include "tools/output/sql_literal.h"
 #include "tools/shell/commands.h"
 #include "tools/shell/download.h"
 #include "tools/shell/json_document.h"
@@ -108,11 +111,28 @@ Status check_that_database_is_empty(Session& session) {
   return invalid("that would replace the node's database, which is not empty");
 }
 
+// The PRAGMAs that give a new file the settings of the node's, which no dump has.
+Result<std::string> settings_of_file(Session& session) {
+  const Result<output::SqlResponse> found = session.query(
+      "SELECT * FROM pragma_page_size, pragma_auto_vacuum, pragma_user_version, "
+      "pragma_application_id");
+  if (!found.ok()) return found.error();
+  const output::SqlResult& settings = found->results.front();
+  std::string pragmas;
+  for (const auto& [name, cell] : std::views::zip(settings.columns, settings.cells)) {
+    pragmas +=
+        fmt::format("PRAGMA {}={};", sql::quoted_name(name), output::text_literal(cell.text));
+  }
+  return pragmas;
+}
+
 // The database file that has the same effect as the dump at `path`.
 Result<InputFile> database_in_place_of(Session& session, const std::string& path) {
   RETURN_IF_ERROR(check_that_database_is_empty(session));
+  const Result<std::string> setup = settings_of_file(session);
+  if (!setup.ok()) return setup.error();
   Result<InputFile> database =
-      input_from(database_from_dump(path, [&session] { return session.is_interrupted(); }));
+      input_from(database_from_dump(path, *setup, [&session] { return session.is_interrupted(); }));
   if (database.ok()) RETURN_IF_ERROR(check_that_database_is_empty(session));  // it has taken long
   return database;
 }

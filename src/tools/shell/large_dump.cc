@@ -29,7 +29,8 @@ Status with_text_of(const std::string& path, const std::function<Status(std::str
 }
 
 Status check_dump(std::string_view sql) {
-  if (!sqlite::is_dump(sql)) return invalid("it does not begin as a dump does");
+  if (!sqlite::is_dump(sql))
+    return invalid("it does not begin with BEGIN TRANSACTION, as a dump does");
   // SQLite would silently stop there.
   if (sql.contains('\0')) return invalid("it has a NUL byte, which no SQL text can hold");
   return check_utf8(sql);
@@ -37,7 +38,7 @@ Status check_dump(std::string_view sql) {
 
 }  // namespace
 
-Result<std::unique_ptr<File>> database_from_dump(const std::string& path,
+Result<std::unique_ptr<File>> database_from_dump(const std::string& path, const std::string& setup,
                                                  const std::function<bool()>& is_interrupted) {
   // On a small machine, /tmp is often in memory.
   const char* const folder = std::getenv("TMPDIR");
@@ -48,7 +49,7 @@ Result<std::unique_ptr<File>> database_from_dump(const std::string& path,
   ::close(created);
   const Status built = with_text_of(path, [&](std::string_view sql) {
     RETURN_IF_ERROR(check_dump(sql));
-    return sqlite::run_dump(sql, database, {.budget = {}, .is_ended = is_interrupted});
+    return sqlite::run_dump(sql, database, setup, {.budget = {}, .is_ended = is_interrupted});
   });
   FileSystem& files = posix_file_system();
   Result<std::unique_ptr<File>> file = files.open(database, FileSystem::Open::kReadOnly);

@@ -4,6 +4,7 @@ from collections import deque
 
 import pytest
 
+from other_program import OtherProgram
 from slow_readers import SlowReader
 
 DOWNLOAD = "/db/query?q=SELECT+*,zeroblob(3000)+FROM+devices"
@@ -43,3 +44,17 @@ def test_downloads_that_always_overlap_make_way(node):
         node.client.must(report(turn))
     assert node.client.rows("SELECT min(seen), max(seen) FROM devices") == [[15, 15]]
     assert "moved to new database files" not in node.log()
+
+
+@pytest.mark.slow
+def test_database_moves_away_from_the_read_of_another_program(node):
+    assert node.client.send("POST", "/snapshot").status == 200
+    program = OtherProgram(node)
+    program.run("BEGIN")
+    program.run("SELECT count(*) FROM devices")
+    for turn in range(32):
+        node.client.must(report(turn))
+    node.await_log("moved to new database files")
+    assert program.run("SELECT max(seen) FROM devices") == "[(0,)]"
+    program.close()
+    assert node.client.rows("SELECT min(seen), max(seen) FROM devices") == [[4, 4]]

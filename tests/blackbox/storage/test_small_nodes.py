@@ -127,7 +127,7 @@ def test_shell_restores_a_dump_that_the_node_cannot_hold(node, home):
     database = sqlite3.connect(":memory:")
     database.execute("CREATE TABLE big AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 45000) "
                      "SELECT i, hex(zeroblob(500)) AS v FROM n")
-    (home / "dump.sql").write_text("\n".join(["PRAGMA foreign_keys=OFF;", *database.iterdump()]))
+    (home / "dump.sql").write_text("\n".join(database.iterdump()))
     database.close()
     (home / "tmp").mkdir()
 
@@ -136,9 +136,10 @@ def test_shell_restores_a_dump_that_the_node_cannot_hold(node, home):
 
     refused = restore()
     assert (refused.returncode, b"which is not empty" in refused.stdout + refused.stderr) == (1, True)
-    node.client.must("DROP TABLE t")
+    node.client.must("DROP TABLE t", "PRAGMA auto_vacuum = 2", "VACUUM", "PRAGMA user_version = -3")
     assert restore().returncode == 0
     assert node.client.rows("SELECT count(*), min(length(v)) FROM big") == [[45000, 1000]]
+    assert node.client.rows("SELECT * FROM pragma_auto_vacuum, pragma_user_version") == [[2, -3]]
     assert not list((home / "tmp").iterdir())
 
 

@@ -63,13 +63,13 @@ class MergedCopyTest : public ::testing::Test {
 
 TEST_F(MergedCopyTest, IsSyncedPieceByPiece) {
   run("INSERT INTO t(v) VALUES(zeroblob(5000000))");
-  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames()).ok());
+  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames(), 0).ok());
   EXPECT_EQ(files_.most_bytes_in_a_sync(), 1u << 20);
 }
 
 TEST_F(MergedCopyTest, HasTheContentOfTheMainFileAndTheWal) {
   run(kInsert);
-  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames()).ok());
+  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames(), 0).ok());
   run(kInsert);
   run("DELETE FROM t WHERE id % 7 > 0");
   ASSERT_TRUE(copy_.add(*wal_, frames()).ok());
@@ -84,7 +84,7 @@ TEST_F(MergedCopyTest, HasTheContentOfTheMainFileAndTheWal) {
 
 TEST_F(MergedCopyTest, RestartedWalIsRefused) {
   run(kInsert);
-  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames()).ok());
+  ASSERT_TRUE(copy_.begin(*main_, *wal_, frames(), 0).ok());
   ASSERT_TRUE(writer_->checkpoint_passive().ok());
   const std::uint64_t before = frames();
   while (frames() <= before) run(kInsert);
@@ -94,7 +94,7 @@ TEST_F(MergedCopyTest, RestartedWalIsRefused) {
 TEST_F(MergedCopyTest, CancelledCopyLeavesNoFile) {
   run(kInsert);
   copy_.cancel();
-  EXPECT_EQ(copy_.begin(*main_, *wal_, frames()).code(), Code::kUnavailable);
+  EXPECT_EQ(copy_.begin(*main_, *wal_, frames(), 0).code(), Code::kUnavailable);
   copy_.discard();
   EXPECT_FALSE(*files_.exists(kCopy));
 }
@@ -102,7 +102,7 @@ TEST_F(MergedCopyTest, CancelledCopyLeavesNoFile) {
 TEST_F(MergedCopyTest, TooLittleDiskSpaceIsADiskFull) {
   run(kInsert);
   files_.set_capacity(files_.used_bytes() + (100 << 20));
-  EXPECT_EQ(copy_.begin(*main_, *wal_, frames()).code(), Code::kDiskFull);
+  EXPECT_EQ(copy_.begin(*main_, *wal_, frames(), 90 << 20).code(), Code::kDiskFull);
 }
 
 }  // namespace

@@ -88,8 +88,9 @@ TEST_F(SnapshotScheduleTest, LongReplayWantsASnapshotUntilOneIsTaken) {
 
 TEST_F(SnapshotScheduleTest, ChangesWantASnapshotOnceTheNodeIsIdle) {
   options_.idle_max = 1min;
-  schedule_.note_applied(TimePoint(1h), 1, {});
-  schedule_.note_applied(TimePoint(1h + 50s), 1, {});
+  schedule_.note_written(TimePoint(1h));
+  schedule_.note_written(TimePoint(1h + 50s));
+  schedule_.note_applied(TimePoint(1h + 100s), 1, {});  // such as a strong read
   EXPECT_FALSE(wants(1h + 109s, {.entries = 2, .wal_bytes = 1}));
   EXPECT_TRUE(wants(1h + 110s, {.entries = 2, .wal_bytes = 1}));
   EXPECT_FALSE(wants(2h, {.entries = 2})) << "these entries have changed nothing";

@@ -291,7 +291,7 @@ TEST_F(SnapshotterTest, DatabaseStaysWhereItIsWithoutDiskSpaceForACopy) {
   ASSERT_TRUE(machine.open().ok());
   std::vector<TestEntry> entries = {kCreate};
   ASSERT_TRUE(machine.apply(kCreate).ok());
-  files_.set_capacity(files_.used_bytes() + (100 << 20));
+  files_.set_capacity(files_.used_bytes() + (10 << 20));
   auto reader = sqlite::Connection::open_reader(machine.paths().main(), false, machine.vfs_name());
   ASSERT_TRUE(reader.ok());
   ASSERT_TRUE((*reader)->execute("BEGIN; SELECT count(*) FROM t").ok());

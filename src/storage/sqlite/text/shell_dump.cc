@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <sqlite3.h>
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <vector>
@@ -69,7 +68,7 @@ bool is_lost_in_dump(std::string_view sql, bool has_edited_schema) {
 
 // Returns the statements that the real database must run before the dump.
 Result<std::string> run(std::string_view sql, const std::string& path, const Extensions& extensions,
-                        const DumpLimits& limits) {
+                        const DumpLimits& limits, const std::string& setup = "") {
   bool edits_schema = false;
   sqlite3* opened = nullptr;
   const int code =
@@ -82,7 +81,8 @@ Result<std::string> run(std::string_view sql, const std::string& path, const Ext
   }
   if (AddedFunctions().add(opened) != SQLITE_OK) return error_in(opened);
   // Nothing in this file has to survive a crash.
-  if (sqlite3_exec(opened, "PRAGMA synchronous=OFF", nullptr, nullptr, nullptr) != SQLITE_OK) {
+  if (sqlite3_exec(opened, ("PRAGMA synchronous=OFF;" + setup).c_str(), nullptr, nullptr,
+                   nullptr) != SQLITE_OK) {
     return error_in(opened);
   }
   sqlite3_set_authorizer(opened, &authorize, &edits_schema);
@@ -187,14 +187,14 @@ std::optional<std::string> first_table_with_filled_shadows(std::string_view sql)
 
 bool is_dump(std::string_view sql) {
   sql::StatementReader reader(sql);
-  return std::ranges::all_of(sql::split_statements(kDumpStart), [&reader](std::string_view start) {
-    const auto next = reader.next();
-    return next && next->text == start;
-  });
+  auto first = reader.next();
+  if (first && first->text == "PRAGMA foreign_keys=OFF;") first = reader.next();
+  return first && first->text == "BEGIN TRANSACTION;";
 }
 
-Status run_dump(std::string_view sql, const std::string& path, const DumpLimits& limits) {
-  return run(sql, path, {}, limits).status();
+Status run_dump(std::string_view sql, const std::string& path, const std::string& setup,
+                const DumpLimits& limits) {
+  return run(sql, path, {}, limits, setup).status();
 }
 
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,

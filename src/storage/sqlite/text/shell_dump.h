@@ -36,9 +36,12 @@ struct DumpLimits {
 Result<std::string> rewrite_shell_dump(const std::string& sql, const std::string& path,
                                        const Extensions& extensions, const DumpLimits& limits);
 
-// Whether `sql` begins as the dumps of this server, of rqlite and of the sqlite3 shell do.
+// Whether `sql` begins as the dumps of this server, of rqlite, of the sqlite3 shell and of Python
+// do.
 bool is_dump(std::string_view sql);
-// Only runs the dump, in the empty database at `path`. It fails as rewrite_shell_dump() does.
-Status run_dump(std::string_view sql, const std::string& path, const DumpLimits& limits);
+// Only runs the dump, in the empty database at `path`, after the PRAGMAs in `setup`. It fails as
+// rewrite_shell_dump() does.
+Status run_dump(std::string_view sql, const std::string& path, const std::string& setup,
+                const DumpLimits& limits);
 
 }  // namespace rqlite::sqlite
