@@ -9,6 +9,8 @@ namespace {
 
 // For the runs that are proposed together. Other writes wait for them.
 constexpr std::chrono::milliseconds kRunsTakeAtMost{400};
+// On a small disk, snapshots make the batches between two proposals take a second or more.
+constexpr std::chrono::milliseconds kRunsTakeAtMostIfBehind{2000};
 // Each is an entry of the log, which costs more than the time that is measured for a very quick
 // run.
 constexpr int kRunsMax = 256;
@@ -95,7 +97,8 @@ bool Schedule::note_runs(const std::string& name, const Outcome& outcome) {
       outcome.batches_took >= kFullQueue ? Nanos(0) : outcome.elapsed - 3 * outcome.batches_took;
   if (repeats) state->ready_at = clock_.now() + std::max(pause, Nanos(0));
   state->run_took = outcome.took / std::max(outcome.runs, 1);
-  const Nanos share = std::min<Nanos>(2 * outcome.batches_took, kRunsTakeAtMost);
+  const Nanos share = std::min<Nanos>(2 * outcome.batches_took,
+                                      state->is_behind ? kRunsTakeAtMostIfBehind : kRunsTakeAtMost);
   const std::int64_t runs = repeats ? outcome.runs * share / std::max(outcome.took, Nanos(1)) : 1;
   state->runs = static_cast<int>(
       std::clamp<std::int64_t>(runs, 1, std::min(8 * std::max(outcome.runs, 1), kRunsMax)));

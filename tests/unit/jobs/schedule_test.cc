@@ -80,6 +80,18 @@ TEST_F(ScheduleTest, RepetitionGetsTwiceTheTimeOfTheBatchesThatItWaitsFor) {
   EXPECT_EQ(state.runs, 1);
 }
 
+TEST_F(ScheduleTest, JobThatIsBehindKeepsItsShareBesideSlowBatches) {
+  schedule_.set_jobs({{.name = "a", .every = 1min, .repeats = true}});
+  const Schedule::State& state = schedule_.states()[0];
+  batches_take_ = 500ms;
+  EXPECT_EQ(run_after(1min, 1U, 100ms), "a");
+  EXPECT_EQ(state.runs, 4);
+  EXPECT_EQ(run_after(2min, 1U, 400ms), "a");
+  ASSERT_TRUE(state.is_behind);
+  EXPECT_EQ(run_after(0s, 1U, state.runs * 100ms), "a");
+  EXPECT_EQ(state.runs, 10);
+}
+
 TEST_F(ScheduleTest, JobIsBehindWhileItRepeatsBeyondItsInterval) {
   schedule_.set_jobs({{.name = "a", .every = 10s, .repeats = true}});
   const Schedule::State& state = schedule_.states()[0];
