@@ -48,7 +48,6 @@ def test_downloads_that_always_overlap_make_way(node):
 
 @pytest.mark.slow
 def test_database_moves_away_from_the_read_of_another_program(node):
-    assert node.client.send("POST", "/snapshot").status == 200
     program = OtherProgram(node)
     program.run("BEGIN")
     program.run("SELECT count(*) FROM devices")

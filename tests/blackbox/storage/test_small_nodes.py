@@ -27,8 +27,8 @@ def under(limit):
 
 def in_control_group(file, content):
     """Shows the node a control group that has only this file."""
-    wrapper = ["unshare", "-rm", "sh", "-c",
-               f'mount -t tmpfs none /sys/fs/cgroup && echo {content} > /sys/fs/cgroup/{file} && exec "$0" "$@"']
+    mock = f"mount -t tmpfs none /sys/fs/cgroup && echo {content} > /sys/fs/cgroup/{file}"
+    wrapper = ["unshare", "-rm", "sh", "-c", f'{mock} && exec "$0" "$@"']
     if subprocess.run([*wrapper, "true"], check=False, capture_output=True).returncode != 0:
         pytest.skip("a mock of a control group needs a namespace")
     return wrapper
@@ -52,7 +52,8 @@ def outcome(node, path, body, headers=None):
 
 def routes_for(sql):
     pipeline = {"requests": [execute(sql), {"type": "close"}]}
-    call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "query", "arguments": {"sql": sql}}}
+    call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call",
+            "params": {"name": "query", "arguments": {"sql": sql}}}
     yield from [(path, [sql]) for path in (
         "/db/query", "/db/query?associative&pretty", "/db/execute", "/db/execute?queue&wait", "/db/request",
         "/db/script", "/db/dry-run", "/db/transaction")]

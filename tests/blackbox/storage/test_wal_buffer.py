@@ -13,7 +13,8 @@ PAGES = 100
 
 
 def reasons_for_off(node):
-    return [dict(each.labels)["reason"] for each in metrics(node)["rqlite_wal_buffer_off"].samples if each.value]
+    samples = metrics(node)["rqlite_wal_buffer_off"].samples
+    return [dict(each.labels)["reason"] for each in samples if each.value]
 
 
 def count(node):

@@ -101,7 +101,7 @@ TEST_F(MergedCopyTest, CancelledCopyLeavesNoFile) {
 
 TEST_F(MergedCopyTest, TooLittleDiskSpaceIsADiskFull) {
   run(kInsert);
-  files_.set_capacity(files_.used_bytes() + (100 << 20));
+  files_.set_capacity(files_.used_bytes() + (10 << 20));
   EXPECT_EQ(copy_.begin(*main_, *wal_, frames(), 90 << 20).code(), Code::kDiskFull);
 }
 

@@ -81,6 +81,20 @@ TEST_F(SnapshotterTest, IsTakenWhenEnoughEntriesOrBytesCameAndTheIntervalIsOver)
   EXPECT_EQ(machine.snapshot_index(), 11u);
 }
 
+TEST_F(SnapshotterTest, WriteThatRestartsTheWalAtItsOldSizeEndsTheIdleTime) {
+  MachineOnDisk machine(files_, {.snapshots = {.idle_max = 1min}});
+  ASSERT_TRUE(machine.open().ok());
+  ASSERT_TRUE(machine.apply_batch({kCreate, insert_row(1)}).ok());
+  for (std::uint64_t taken = 1; taken <= 3; taken++) {
+    machine.clock().advance(1min);
+    ASSERT_TRUE(machine.poll().ok());
+    ASSERT_TRUE(machine.apply({{{"UPDATE t SET v = v + 1"}}}).ok());
+    machine.clock().advance(30s);
+    ASSERT_TRUE(machine.poll().ok());
+    EXPECT_EQ(machine.snapshotter().counters().taken, taken);
+  }
+}
+
 TEST_F(SnapshotterTest, LargeWalCausesSnapshotBeforeInterval) {
   MachineOnDisk::Options options = in_two_steps();
   options.snapshots.urgent_wal_bytes = 64 * 1024;

@@ -389,8 +389,8 @@ Status Machine::run_round(bool may_wait) {
   round_.took += writer_.clock().now() - began;
   if (groups_.is_open()) return {};
   const std::uint64_t wal = snapshotter_.wal_bytes_now();
-  // A WAL that is smaller now has restarted.
-  finish_round(wal < wal_before ? wal : wal - wal_before);
+  const bool has_restarted = wal < wal_before || (wal == wal_before && round_.has_committed);
+  finish_round(has_restarted ? wal : wal - wal_before);
   space_.rescale();
   return {};
 }
