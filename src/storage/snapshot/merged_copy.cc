@@ -24,8 +24,12 @@ Status MergedCopy::begin(File& main, File& wal, std::uint64_t frames,
   Result<std::unique_ptr<File>> file = files_.open(path_, FileSystem::Open::kCreateOrTruncate);
   if (!file.ok()) return file.error();
   file_ = std::move(*file);
-  // Each page of the WAL may need a new block, also in a copy that shares those of the main file.
-  const std::uint64_t growth_bytes = std::min(wal_bytes(frames, page_bytes_), database_bytes);
+  const Result<std::uint64_t> main_bytes = main.size();
+  if (!main_bytes.ok()) return main_bytes.error();
+  // In a copy that shares its blocks, each page that is overwritten needs a new one too.
+  const std::uint64_t growth_bytes = file_->share_blocks_of(main).ok()
+                                         ? std::min(wal_bytes(frames, page_bytes_), database_bytes)
+                                         : database_bytes - std::min(database_bytes, *main_bytes);
   // Without the copy, the WAL would take all the space that rows may have.
   RETURN_IF_ERROR(copy_main_into(files_, path_, *file_, main, growth_bytes, DiskSpace::Use::kRows,
                                  [this] { return !cancelled_; }));
