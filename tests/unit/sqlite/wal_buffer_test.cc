@@ -28,7 +28,10 @@ class WalBufferTest : public ::testing::Test, private FileWatcher {
     return bytes;
   }
   // Without the reserved space.
-  Bytes in_file() { return files_.read_file("/data/wal")->c_str(); }
+  Bytes in_file() {
+    const Bytes content = *files_.read_file("/data/wal");
+    return content.substr(0, content.find('\0'));
+  }
 
   SimFileSystem files_;
   WalBuffer buffer_;
