@@ -179,7 +179,6 @@ void add_maintenance(JsonTree& tree, const replica::Maintenance::Report& report)
   }
 }
 
-// "<term>-<index>-<when it was taken, in milliseconds since 1970>"
 void add_wal_buffer_metrics(MetricsText& text, const snapshot::SnapshotCounters& counters) {
   using enum snapshot::WalBufferState;
   const snapshot::WalBufferState now = counters.wal_buffer;
@@ -198,6 +197,7 @@ void add_wal_buffer_metrics(MetricsText& text, const snapshot::SnapshotCounters&
                counters.compactions);
 }
 
+// "<term>-<index>-<when it was taken, in milliseconds since 1970>"
 std::string snapshot_name(const replica::Store::Report& report) {
   return report.snapshot.term.to_string() + "-" + report.snapshot.index.to_string() + "-" +
          std::to_string(unix_milliseconds_of(report.snapshot.taken_at));

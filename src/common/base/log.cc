@@ -33,7 +33,7 @@ std::string line_of(Severity severity, std::string_view component, std::string_v
 void write_lines(std::string_view lines) {
   while (!lines.empty()) {
     const ssize_t written = ::write(STDERR_FILENO, lines.data(), lines.size());
-    if (written < 0 && errno != EINTR) return;  // there is nobody to tell
+    if (written < 0 && errno != EINTR) return;  // the log cannot report its own error
     if (written > 0) lines.remove_prefix(static_cast<std::size_t>(written));
   }
 }

@@ -14,7 +14,7 @@ LogQueue::~LogQueue() {
 }
 
 void LogQueue::add(std::string_view line) {
-  const TimePoint give_up = system_clock().now() + options_.patience;
+  const TimePoint give_up = system_clock().now() + options_.timeout;
   MutexLock lock(mutex_);
   // After the first, all are dropped until the next write, so that the note stands in their place.
   if (is_stalled_ && (unnoted_lines_ > 0 || waiting_.size() + line.size() > options_.bytes_max)) {

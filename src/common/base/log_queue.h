@@ -17,7 +17,7 @@ namespace rqlite {
 // thread.
 //
 // A caller waits until its line is written, so the last lines before a crash are not lost. If that
-// takes too long, nobody waits any more until the reader has caught up. Lines beyond `bytes_max`
+// exceeds `timeout`, callers stop waiting until the reader has caught up. Lines beyond `bytes_max`
 // are dropped meanwhile, and one line then says how many.
 //
 // Thread-safe.
@@ -28,7 +28,7 @@ class LogQueue {
     // The whole line that takes the place of dropped ones.
     std::function<std::string(std::uint64_t count)> note_of_dropped;
     std::size_t bytes_max = 1 << 20;
-    Nanos patience = std::chrono::milliseconds(250);
+    Nanos timeout = std::chrono::milliseconds(250);
   };
   explicit LogQueue(Options options);
   // Waits until all is written.

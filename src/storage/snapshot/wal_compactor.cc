@@ -103,7 +103,8 @@ Status WalCompactor::compact() {
   const Result<bool> has_run =
       checkpointer_.has_views() ? false : deps_.writer.connection().compact_wal(frames, frames / 8);
   if (!has_run.ok()) {
-    keeps_others_out_ = false;  // so nobody lets them in before this process has ended
+    // So let_waiting_programs_in() leaves the index locked until this process has ended.
+    keeps_others_out_ = false;
     return has_run.error();
   }
   if (!*has_run) {

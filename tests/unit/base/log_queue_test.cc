@@ -18,7 +18,7 @@ TEST(LogQueueTest, LineIsWrittenWhenTheCallReturns) {
   LogQueue queue({.write = [&log](std::string_view lines) { log += lines; },
                   .note_of_dropped = note_of_dropped,
                   .bytes_max = 1,
-                  .patience = 1h});
+                  .timeout = 1h});
   queue.add("one\n");
   EXPECT_EQ(log, "one\n");
   queue.add("two\n");
@@ -36,7 +36,7 @@ TEST(LogQueueTest, StalledReaderCostsTheLinesBeyondTheBound) {
       log += lines;
     };
     LogQueue queue(
-        {.write = write, .note_of_dropped = note_of_dropped, .bytes_max = 10, .patience = 0s});
+        {.write = write, .note_of_dropped = note_of_dropped, .bytes_max = 10, .timeout = 0s});
     queue.add("first\n");
     is_writing.wait();
     for (const char* line : {"two\n", "six\n", "too long\n", "a\n"}) queue.add(line);
