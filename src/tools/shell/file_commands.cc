@@ -234,10 +234,12 @@ Status restore_from(Session& session, const std::string& argument) {
   if (!is_database && response->status == kContentTooLarge) {
     const Result<InputFile> database = database_in_place_of(session, path);
     is_database = database.ok();
-    if (is_database) response = send_file(session, "db/load", kBinaryType, *database);
-    if (!is_database)
+    if (is_database) {
+      response = send_file(session, "db/load", kBinaryType, *database);
+      if (!response.ok()) return response.error();
+    } else {
       advice = ". Nor can it be sent as a database file: " + database.error().text();
-    if (!response.ok()) return response.error();
+    }
   }
   if (response->status != 200) {
     if (response->status == kContentTooLarge) {
