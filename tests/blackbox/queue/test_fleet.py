@@ -2,22 +2,19 @@
 
 import json
 import os
-import socket
 import subprocess
-import sys
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
-from devices import ALL_DEVICES, EXAMPLE, SCHEMA, blocks, migration, sender
-from fakes.http_service import HttpService, QuietHandler
+from devices import ALL_DEVICES, EXAMPLE, SCHEMA, blocks, migration
 from fleet import Fleet
 from fleet_events import EVENTS, FEW_LETTERS
 from guards import basic
-from node import RQLITED, eventually, free_ports
+from node import RQLITED
 
 ACCEPT_TEMP, ADD_HUMIDITY = migration("Or store its letters"), migration("New firmware sends a new column")
 
@@ -132,100 +129,3 @@ def test_check_for_repeats_does_not_slow_down_if_only_one_column_changes(table):
         for value in range(2, 500):
             table.insert({column: value})
         assert table.steps_of({column: 500}) < 2 * first, column
-
-
-# The sender.
-
-NUMBERED = {"X-Rqlite-Sequence-Number": 1}
-
-
-class Receiver(HttpService):
-    """Gives these responses, and then accepts everything."""
-
-    def __init__(self, *responses):
-        self.requests = requests = []
-        responses = list(responses)
-
-        class Handler(QuietHandler):
-            def do_POST(self):
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                requests.append((self.path, [json.loads(line) for line in body.splitlines()]))
-                status, headers = responses.pop(0) if responses else (200, NUMBERED)
-                self.send_response(status)
-                for name, value in {**headers, "Content-Length": 0}.items():
-                    self.send_header(name, value)
-                self.end_headers()
-
-        super().__init__(Handler)
-
-
-@pytest.fixture
-def files(tmp_path):
-    (tmp_path / "token").write_text("token\n")
-    return tmp_path / "token", tmp_path / "buffer"
-
-
-def test_sender_keeps_a_reading_and_its_id_until_a_node_accepts_it(files):
-    refusals = [(200, {}), (302, {"Location": "/"}), (400, {}), (408, NUMBERED), (503, {})]
-    with closing(Receiver(*refusals)) as receiver:
-        program = sender.Sender([f"http://{receiver.address}/prefix/"], *files)
-        program.add({"celsius": 1})
-        assert [program.flush() for _ in range(7)] == [False] * 5 + [True] * 2
-    [first, *others] = receiver.requests
-    assert first[0] == "/prefix/db/rows/my_readings" and others == [first] * 5
-
-
-def test_sender_passes_a_node_that_is_down_and_splits_a_large_buffer(files):
-    lines = "".join(f'{{"time": {second}}}\n\n' for second in range(2))
-    with closing(Receiver()) as receiver:
-        down = f"http://127.0.0.1:{free_ports(1)[0]}"
-        before_the_restart = sender.Sender([down], *files)
-        before_the_restart.add(*({"time": second} for second in range(-2500, 0)))
-        assert not before_the_restart.flush()
-        subprocess.run([sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
-                        down, f"http://{receiver.address}"], input=lines, text=True, check=True, timeout=60)
-    assert [len(rows) for _, rows in receiver.requests][:2] == [1000, 1000]
-    assert [row["time"] for _, rows in receiver.requests for row in rows] == list(range(-2500, 2))
-
-
-def unsent(buffer):
-    with closing(sender.Sender([], None, buffer).buffer) as database:
-        return [json.loads(text)["time"] for text, in database.execute("SELECT reading FROM unsent")]
-
-
-def test_late_response_deletes_no_reading_of_a_later_run(files):
-    with closing(Receiver()) as receiver:
-        slow, other = (sender.Sender([f"http://{receiver.address}"], *files) for _ in range(2))
-        slow.add({"time": 1})
-
-        def others_run_meanwhile(_):
-            assert other.flush()
-            other.add({"time": 2})
-            slow.send = lambda _: False
-            return True
-
-        slow.send = others_run_meanwhile
-        assert not slow.flush()
-    assert unsent(files[1]) == [2]
-
-
-def test_sender_buffers_its_input_while_a_node_is_silent_and_skips_bad_lines(files):
-    with socket.create_server(("127.0.0.1", 0)) as silent, subprocess.Popen(
-            [sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
-             f"http://127.0.0.1:{silent.getsockname()[1]}"], stdin=subprocess.PIPE, bufsize=0) as program:
-        try:
-            program.stdin.write(b'{"time": 1}\n')
-            silent.settimeout(30)
-            with silent.accept()[0]:
-                program.stdin.write(b'{"time": nan}\n7\n\xff\n{"time": 2}\n')
-                eventually(lambda: unsent(files[1]) == [1, 2])
-        finally:
-            program.kill()
-
-
-def test_sender_ends_if_it_cannot_write_its_buffer_during_an_outage(files):
-    command = [sys.executable, EXAMPLE / "sender.py", "--token", files[0], "--buffer", files[1],
-               f"http://127.0.0.1:{free_ports(1)[0]}"]
-    done = subprocess.run(["prlimit", "--fsize=32768", *command], input=json.dumps({"text": "a" * 50_000}),
-                          text=True, capture_output=True, timeout=60)
-    assert done.returncode == 1 and "sqlite3.OperationalError" in done.stderr

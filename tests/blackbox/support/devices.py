@@ -3,6 +3,7 @@
 import importlib.util
 import json
 import re
+import sys
 
 from node import ROOT
 
@@ -12,6 +13,7 @@ SCHEMA = (EXAMPLE / "schema.sql").read_text()
 [ALL_DEVICES] = [each for each in json.loads((EXAMPLE / "users.json").read_text()) if "usernames" in each]
 READ = "SELECT time, celsius FROM my_readings ORDER BY time"
 
+sys.path.append(str(ROOT / "clients/python"))  # as a program finds it through the link in EXAMPLE
 _spec = importlib.util.spec_from_file_location("sender", EXAMPLE / "sender.py")
 sender = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(sender)

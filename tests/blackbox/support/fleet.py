@@ -8,7 +8,6 @@ import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from http.client import HTTPException
 
 from clock import Clock
 from devices import EXAMPLE, blocks, sender
@@ -23,19 +22,22 @@ COLUMNS = ("time", "celsius", "humidity")
 
 
 class WatchedSender(sender.Sender):
-    """Notes why its requests have failed."""
+    """Tries the nodes in the given order, and notes why its requests have failed."""
 
-    def __init__(self, failures, *arguments):
-        super().__init__(*arguments)
-        self.failures = failures
-        self.buffer.execute("PRAGMA synchronous = OFF")
+    def __init__(self, failures, urls, *files):
+        super().__init__(urls, *files)
+        self.buffer._file._database.execute("PRAGMA synchronous = OFF")
+        self.client._nodes.urls = urls
+        post = self.buffer._post
 
-    def post(self, node, body):
-        try:
-            super().post(node, body)
-        except (OSError, HTTPException) as error:
-            self.failures.append(str(error))
-            raise
+        def watched(*arguments):
+            try:
+                return post(*arguments)
+            except sender.Error as error:
+                failures.append(str(error))
+                raise
+
+        self.buffer._post = watched
 
 
 class Device:
@@ -69,8 +71,7 @@ class Device:
     def try_to_send(self, readings=(), through=None):
         """Whether its buffer is empty afterwards."""
         urls = through or [f"http://{node.address}" for node in self.fleet.nodes]
-        program = WatchedSender(self.failures, urls, self.token, self.buffer)
-        program.nodes = self.chance.sample(urls, len(urls))  # the seed decides
+        program = WatchedSender(self.failures, self.chance.sample(urls, len(urls)), self.token, self.buffer)
         with closing(program.buffer):
             program.add(*readings)
             return program.flush()
