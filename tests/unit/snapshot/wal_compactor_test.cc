@@ -108,6 +108,22 @@ TEST_F(WalCompactorTest, NoFrameMovesWhileAViewIsOpen) {
   EXPECT_EQ(added_frames(), 1U);
 }
 
+TEST_F(WalCompactorTest, ViewKeepsItsFramesWhileTheNextWalIsInMemory) {
+  update(8);
+  const std::unique_ptr<View> view = std::move(*machine_.machine().take_view());
+  const auto frames = [&view] {
+    Bytes bytes(view->size(sqlite::DatabaseFile::kWal), '?');
+    EXPECT_TRUE(view->read(sqlite::DatabaseFile::kWal, 0, bytes.data(), bytes.size()));
+    return bytes;
+  };
+  const Bytes before = frames();
+  ASSERT_TRUE(machine_.snapshot().ok());
+  update(3);
+  ASSERT_EQ(state(), WalBufferState::kOn);
+  ASSERT_LT(machine_.snapshotter().wal_bytes_now(), before.size());
+  EXPECT_TRUE(frames() == before);
+}
+
 TEST_F(WalCompactorTest, PagesThatFillTheBufferGoToTheFileOnce) {
   for (int i = 0; i < 600; i++) {
     machine_.clock().advance(20ms);

@@ -22,12 +22,12 @@ class WalBufferTest : public ::testing::Test, private FileWatcher {
     heard_bytes_ = 0;
   }
 
+  // Both without the reserved space.
   Bytes read(std::uint64_t offset, std::size_t size) {
     Bytes bytes(size, '?');
     bytes.resize(*buffer_.read(offset, bytes.data(), size));
-    return bytes;
+    return bytes.substr(0, bytes.find('\0'));
   }
-  // Without the reserved space.
   Bytes in_file() {
     const Bytes content = *files_.read_file("/data/wal");
     return content.substr(0, content.find('\0'));
@@ -55,6 +55,15 @@ TEST_F(WalBufferTest, OnlyAFlushWritesTheFile) {
   EXPECT_FALSE(buffer_.is_on());
   EXPECT_EQ(in_file(), "head new");
   EXPECT_EQ(heard_bytes_, 4U);
+}
+
+TEST_F(WalBufferTest, HidesNoOldBytesOfTheFileBeyondItsEnd) {
+  ASSERT_TRUE(buffer_.write(4, " old tail").ok());
+  ASSERT_TRUE(buffer_.flush().ok());
+  buffer_.begin(4, 100);
+  ASSERT_TRUE(buffer_.write(4, " new").ok());
+  EXPECT_EQ(read(0, 50), "head new tail");
+  EXPECT_EQ(read(9, 4), "tail");
 }
 
 TEST_F(WalBufferTest, WriteBeyondItsSizeFlushesIt) {

@@ -60,22 +60,25 @@ void WalBuffer::cut_at(std::uint64_t end) {
 }
 
 Result<std::size_t> WalBuffer::read(std::uint64_t offset, char* to, std::size_t size) {
-  std::size_t in_file = size;
-  std::size_t in_memory = 0;
+  // The part of `to` that comes from memory.
+  std::size_t begin = size;
+  std::size_t end = size;
   {
     MutexLock lock(mutex_);
-    if (is_on_ && offset + size > base_) {
-      const std::uint64_t from = std::max(offset, base_);
-      const std::uint64_t end = std::min(offset + size, base_ + size_);
-      in_file = from - offset;
-      in_memory = end - std::min(end, from);
-      if (in_memory > 0) std::memcpy(to + in_file, memory_.data() + (from - base_), in_memory);
+    if (is_on_ && offset + size > base_ && offset < base_ + size_) {
+      begin = std::max(offset, base_) - offset;
+      end = std::min(offset + size, base_ + size_) - offset;
+      std::copy_n(memory_.data() + (offset + begin - base_), end - begin, to + begin);
     }
   }
-  if (in_file == 0) return in_memory;
-  // No flush changes these bytes.
-  const Result<std::size_t> got = file_->read(offset, to, in_file);
-  return got.ok() && *got == in_file ? in_file + in_memory : got;
+  if (begin > 0) {
+    Result<std::size_t> before = file_->read(offset, to, begin);
+    if (!before.ok() || *before < begin) return before;
+  }
+  if (end == size) return size;
+  // After a restart of the WAL, a transaction's view may still read the old frames there.
+  const Result<std::size_t> after = file_->read(offset + end, to + end, size - end);
+  return after.ok() ? Result<std::size_t>(end + *after) : after;
 }
 
 Status WalBuffer::write(std::uint64_t offset, std::span<const iovec> parts) {
