@@ -250,7 +250,7 @@ TimePoint Checkpointer::shrink_wal() {
   return shrinker_.due();
 }
 
-Status Checkpointer::restart_wal(std::chrono::milliseconds patience) {
+Status Checkpointer::restart_wal(std::chrono::milliseconds timeout) {
   if (wal_has_news()) return {Code::kUnavailable, "the WAL has new writes"};
   sqlite::Connection& writer = deps_.writer.connection();
   RETURN_IF_ERROR(sqlite::status_of(writer.end_stray_read(), "restart the WAL"));
@@ -258,7 +258,7 @@ Status Checkpointer::restart_wal(std::chrono::milliseconds patience) {
   RETURN_IF_ERROR(sqlite::status_of(open_.checkpointer().refresh_schema(), "restart the WAL"));
   // While the record is an intent, the guard is in the way.
   sqlite::WalLock lock(open_.checkpointer());
-  if (!lock.take(patience, [] {})) return readers_in_the_way();
+  if (!lock.take(timeout, [] {})) return readers_in_the_way();
   past_->note_wal_restart();
   lock.restart_wal();
   writer.set_wal_position({0, writer.wal_position().commits});

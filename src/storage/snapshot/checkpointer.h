@@ -86,8 +86,8 @@ class Checkpointer {
   TimePoint shrink_wal();
 
   // Restarts the WAL as the next write would. kUnavailable: a read is still in the way after
-  // `patience`, or the main file lacks some pages.
-  Status restart_wal(std::chrono::milliseconds patience = {});
+  // `timeout`, or the main file lacks some pages.
+  Status restart_wal(std::chrono::milliseconds timeout = {});
   // Frees all of the WAL's file at once, while new reads wait. kUnavailable: a read is in the way,
   // or the main file lacks some pages. Precondition: the record is complete.
   Status empty_wal();
