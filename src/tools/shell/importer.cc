@@ -25,8 +25,13 @@ namespace {
 constexpr std::string_view kResultsNotKept = "executed before; its results were too large to keep";
 constexpr int kKeyUsedOtherwise = 422;
 
-constexpr std::size_t kRowsPerRequest = 4000;
-constexpr std::size_t kBytesPerRequest = 1 << 20;
+// Each request is a commit, which writes every page of an index that it has touched. So requests
+// are as large as they can be: with its last row, one stays below the 1 MiB that nginx allows by
+// default.
+constexpr std::size_t kBytesPerRequest = 1'000'000;
+constexpr std::size_t kRowsPerRequest = 10'000;
+// A smaller import can wait for the node's daily ANALYZE.
+constexpr std::uint64_t kRowsWorthStatistics = 100'000;
 constexpr std::uint64_t kComplaintsMax = 10;
 
 std::string counted_rows(std::uint64_t rows) {
@@ -98,6 +103,9 @@ Status Importer::run() {
   session_.console().write_line(
       counted_rows(rows_imported_) + " imported into " + arguments_.table +
       (rows_failed_ > 0 ? ", " + counted_rows(rows_failed_) + " failed" : ""));
+  // The rows are stored, so a failure here, as without the permission `optimize`, is no error.
+  if (rows_imported_ >= kRowsWorthStatistics)
+    (void)session_.node().send_once({.method = "POST", .url = "db/optimize"});
   return {};
 }
 

@@ -147,6 +147,13 @@ def test_import_from_a_pipe(script):
     assert script.node.client.value("SELECT sum(a) FROM piped") == sum(range(10_000))
 
 
+def test_only_a_large_import_updates_the_statistics(script, tmp_path):
+    script.node.client.must("CREATE TABLE t(a INTEGER)", "CREATE INDEX i ON t(a)")
+    for rows, statistics in (10, 0), (100_000, 1):
+        assert "imported" in imported(script, tmp_path, "a\n" + "1\n" * rows, "FILE t")
+        assert script.node.client.value("SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'") == statistics
+
+
 def test_import_maps_header_to_columns(script, tmp_path):
     script("CREATE TABLE t(name TEXT, zip TEXT, twice AS (zip * 2), age)")
     people = "zip,name,mail\n80331,Ann,a@x\n"
