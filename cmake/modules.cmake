@@ -23,7 +23,7 @@ endif()
 # Requests do not pass through these modules, or spend their time in libraries there. Unless
 # RQLITE_OPTIMIZE_ALL is set, they are compiled without optimization, which takes a third of the time.
 set(RQLITE_COLD_MODULES age archive backup bootstrap curl discovery history_tool jobs membership monitoring
-  otlp output restore rqlited scrub shell terminal undo)
+  otlp restore rqlited scrub shell terminal undo)
 
 add_precompiled_header(optimized precompiled.h)
 add_precompiled_header(unoptimized precompiled.h -O0)

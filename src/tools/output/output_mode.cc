@@ -41,45 +41,53 @@ bool begins_with_space(std::string_view text) {
          std::ranges::any_of(kSpaces, [&](std::string_view s) { return text.starts_with(s); });
 }
 
-std::string csv_field(std::string_view field, std::string_view separator, bool looks_null) {
-  const bool needs_quotes = looks_null || field == "\\." || begins_with_space(field) ||
-                            field.find_first_of("\"\r\n") != std::string_view::npos ||
-                            field.find(separator) != std::string_view::npos;
-  return needs_quotes ? sql::quoted_name(field) : std::string(field);
+bool needs_csv_quotes(std::string_view field, std::string_view separator) {
+  const auto is_special = [](char c) { return c == '"' || c == '\r' || c == '\n'; };
+  if (field.empty()) return false;
+  // Every space begins with a byte outside of these.
+  const bool may_be_space = field.front() <= ' ' || field.front() > '~';
+  return field == "\\." || (may_be_space && begins_with_space(field)) ||
+         std::ranges::any_of(field, is_special) || field.contains(separator);
 }
 
-void write_separated(const SqlResult& table, const TableStyle& style, TextSink& to) {
+void write_separated(const SqlResult& table, const TableStyle& style, Part part, TextSink& to) {
   const std::string usual = style.mode == Mode::kTabs   ? "\t"
                             : style.mode == Mode::kList ? "|"
                                                         : ",";
   const std::string separator = style.separator.empty() ? usual : style.separator;
   const std::string null = style.null.value_or("NULL");
-  const auto field_of = [&](const Cell& cell) -> std::string {
+  std::string line;
+  const auto add_field = [&](const Cell& cell) {
     if (style.mode == Mode::kQuote) {
-      return cell.kind == Cell::Kind::kNull ? null : sql_literal(cell);
+      line += cell.kind == Cell::Kind::kNull ? null : sql_literal(cell);
+      return;
     }
-    const std::string text = text_of(cell, null);
-    if (style.mode == Mode::kList) return text;
+    const bool is_plain = cell.kind == Cell::Kind::kText || cell.kind == Cell::Kind::kNumber;
+    const std::string converted = is_plain ? std::string() : text_of(cell, null);
+    const std::string_view text = is_plain ? cell.text : converted;
     // Scripts know that the usual `NULL` may also be a text.
     const bool looks_null = cell.kind != Cell::Kind::kNull && style.null == text;
-    return csv_field(text, separator, looks_null);
+    if (style.mode != Mode::kList && (looks_null || needs_csv_quotes(text, separator))) {
+      line += sql::quoted_name(text);
+    } else {
+      line += text;
+    }
   };
-  const auto line_of = [&](std::span<const Cell> cells) {
-    std::string line;
+  const auto write_line = [&](std::span<const Cell> cells) {
+    line.clear();
     for (std::size_t i = 0; i < cells.size(); i++) {
       if (i > 0) line += separator;
-      line += field_of(cells[i]);
+      add_field(cells[i]);
     }
-    return line + "\n";
+    to.write(line += '\n');
   };
-  if (style.has_header) {
+  if (style.has_header && part.is_first) {
     std::vector<Cell> names;
     for (const std::string& name : table.columns) names.push_back({Cell::Kind::kText, name});
-    to.write(line_of(names));
+    write_line(names);
   }
-  for (std::size_t row = 0; row < table.rows() && to.wants_more(); row++) {
-    to.write(line_of(table.row(row)));
-  }
+  for (std::size_t row = 0; row < table.rows() && to.wants_more(); row++)
+    write_line(table.row(row));
 }
 
 std::string json_text(std::string_view text) {
@@ -100,7 +108,7 @@ std::string json_of(const Cell& cell) {
   }
 }
 
-void write_json(const SqlResult& table, TextSink& to) {
+void write_json(const SqlResult& table, Part part, TextSink& to) {
   if (table.rows() == 0) return to.write("[]\n");
   // By name. Of equal names, the last column counts.
   std::map<std::string, std::size_t> members;
@@ -112,17 +120,17 @@ void write_json(const SqlResult& table, TextSink& to) {
       object += (object.empty() ? "" : ",\n") + ("    " + json_text(name)) + ": " +
                 json_of(cells[column]);
     }
-    to.write((row == 0 ? "[\n  {\n" : ",\n  {\n") + object + "\n  }");
+    to.write((row == 0 && part.is_first ? "[\n  {\n" : ",\n  {\n") + object + "\n  }");
   }
-  to.write("\n]\n");
+  if (part.is_last) to.write("\n]\n");
 }
 
-void write_lines(const SqlResult& table, const std::string& null, TextSink& to) {
+void write_lines(const SqlResult& table, const std::string& null, Part part, TextSink& to) {
   std::size_t width = 0;
   for (const std::string& name : table.columns)
     width = std::max(width, terminal::characters_in(name));
   for (std::size_t row = 0; row < table.rows() && to.wants_more(); row++) {
-    std::string lines = row == 0 ? "" : "\n";
+    std::string lines = row == 0 && part.is_first ? "" : "\n";
     const std::span<const Cell> cells = table.row(row);
     for (std::size_t i = 0; i < cells.size(); i++) {
       const std::string& name = table.columns[i];
@@ -146,14 +154,14 @@ std::string in_markdown(std::string_view text) {
   return escaped;
 }
 
-void write_markdown(const SqlResult& table, const std::string& null, TextSink& to) {
+void write_markdown(const SqlResult& table, const std::string& null, Part part, TextSink& to) {
   std::string header = "|";
   std::string line = "|";
   for (const std::string& name : table.columns) {
     header += " " + in_markdown(name) + " |";
     line += " --- |";
   }
-  to.write(header + "\n" + line + "\n");
+  if (part.is_first) to.write(header + "\n" + line + "\n");
   for (std::size_t row = 0; row < table.rows() && to.wants_more(); row++) {
     std::string text = "|";
     for (const Cell& cell : table.row(row)) {
@@ -198,7 +206,11 @@ std::vector<std::string_view> mode_names() {
   return names;
 }
 
-void write_table(const SqlResult& table, const TableStyle& style, TextSink& to) {
+bool can_write_in_parts(Mode mode) {
+  return mode != Mode::kColumn && mode != Mode::kTable && mode != Mode::kBox;
+}
+
+void write_table(const SqlResult& table, const TableStyle& style, TextSink& to, Part part) {
   if (table.columns.empty()) return;
   const std::string null = style.null.value_or("NULL");
   switch (style.mode) {
@@ -210,13 +222,13 @@ void write_table(const SqlResult& table, const TableStyle& style, TextSink& to) 
     case Mode::kTabs:
     case Mode::kList:
     case Mode::kQuote:
-      return write_separated(table, style, to);
+      return write_separated(table, style, part, to);
     case Mode::kJson:
-      return write_json(table, to);
+      return write_json(table, part, to);
     case Mode::kLine:
-      return write_lines(table, null, to);
+      return write_lines(table, null, part, to);
     case Mode::kMarkdown:
-      return write_markdown(table, null, to);
+      return write_markdown(table, null, part, to);
     case Mode::kInsert:
       return write_inserts(table, style.insert_table, to);
   }

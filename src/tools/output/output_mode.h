@@ -43,7 +43,17 @@ struct TableStyle {
   bool is_for_terminal = false;
 };
 
+// Whether a result can be written in parts. In the other modes, the widest value decides about all
+// lines.
+bool can_write_in_parts(Mode mode);
+
+// Where the rows of a table stand in their result. A result in several parts has rows in each.
+struct Part {
+  bool is_first = true;
+  bool is_last = true;
+};
+
 // Writes the rows of `table`, as long as `to` wants more.
-void write_table(const SqlResult& table, const TableStyle& style, TextSink& to);
+void write_table(const SqlResult& table, const TableStyle& style, TextSink& to, Part part = {});
 
 }  // namespace rqlite::output

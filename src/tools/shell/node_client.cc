@@ -74,9 +74,7 @@ NodeClient::NodeClient(HttpSender& sender, Options options)
 
 void NodeClient::set_limit(curl::Request& request, Limit limit) const {
   if (limit == Limit::kTimeout) request.timeout = options_.timeout;
-  if (limit == Limit::kStandstill) {
-    request.stall_timeout = std::chrono::ceil<std::chrono::seconds>(options_.timeout);
-  }
+  if (limit == Limit::kStandstill) request.stall_timeout = options_.timeout;
 }
 
 void NodeClient::set_credentials(curl::Request& request) const {
@@ -120,6 +118,7 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
     if (why.find("certificate problem") != std::string::npos) {
       why += ". -c names the CA to trust, -i accepts any certificate";
     }
+    if (code == Code::kDeadline) why += ". For a long statement, raise the timeout with -t";
     log("client", "host '{}' is unavailable, retrying with the next available host: {}",
         options_.hosts[host], why);
   }
@@ -129,7 +128,8 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
 
 Result<curl::Response> NodeClient::send_statements(curl::Request request, Hosts hosts) {
   const auto send_it = [&] {
-    return hosts == Hosts::kAny ? send(std::move(request)) : send_once(std::move(request));
+    return hosts == Hosts::kAny ? send(std::move(request), Limit::kStandstill)
+                                : send_once(std::move(request), Limit::kStandstill);
   };
   if (!asks_node_to_cancel_) return send_it();
   const std::string key = add_key(request);

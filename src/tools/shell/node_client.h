@@ -47,8 +47,9 @@ class NodeClient {
   // reasons. kUnknown: cancel() was called. Others come from the request's functions.
   Result<curl::Response> send(curl::Request request, Limit limit = Limit::kTimeout);
 
-  // The same for statements. After ask_node_to_cancel(), the first cancel() asks the node to end
-  // them, and the node's response says what became of them. Only the second one disconnects.
+  // The same for statements, with Limit::kStandstill. After ask_node_to_cancel(), the first
+  // cancel() asks the node to end them, and the node's response says what became of them. Only the
+  // second one disconnects.
   enum class Hosts : std::uint8_t { kAny, kCurrent };  // as send(), or as send_once()
   Result<curl::Response> send_statements(curl::Request request, Hosts hosts = Hosts::kAny)
       EXCLUDES(mutex_);

@@ -51,6 +51,18 @@ std::uint64_t raft_index_of(const Result<curl::Response>& response) {
   return to_number(rest.substr(0, rest.find_first_of(",}"))).value_or(0);
 }
 
+// Calls `send` with the request. Its rows go to `on_rows`, if there is one, while they arrive.
+template <typename Send>
+Result<curl::Response> send_for_rows(curl::Request request, output::RowStream::OnRows on_rows,
+                                     const Send& send) {
+  if (!on_rows) return send(std::move(request));
+  output::RowStream rows(std::move(on_rows));
+  request.on_piece = [&rows](BytesView piece) { return rows.add(piece); };
+  Result<curl::Response> response = send(std::move(request));
+  if (response.ok()) response->body += rows.take_rest();
+  return response;
+}
+
 }  // namespace
 
 Status refusal(int status, std::string_view why) {
@@ -104,9 +116,17 @@ curl::Request ScriptClient::dry_run_of(Texts statements) const {
   return request_to("db/dry-run?script=&session=&bail=&last=", statements);
 }
 
-Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements) {
+output::RowStream::OnRows ScriptClient::taker_for(const Texts& statements) const {
+  return statements.size() == 1 && sql::only_selects(statements.front()) ? taker_of_rows_()
+                                                                         : nullptr;
+}
+
+Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements,
+                                                       output::RowStream::OnRows on_rows) {
   statements.insert(statements.begin(), session_);
-  Result<curl::Response> response = node_.send_statements(request_to(url, statements));
+  Result<curl::Response> response = send_for_rows(
+      request_to(url, statements), std::move(on_rows),
+      [this](curl::Request request) { return node_.send_statements(std::move(request)); });
   const int status = response.ok() ? response->status : 0;
   if (status == kStatusUnauthorized) {
     why_no_sessions_ = "the user needs the permissions query and execute";
@@ -126,7 +146,7 @@ ScriptClient::Response ScriptClient::run(const Texts& statements, Mode mode) {
   std::string url =
       mode == Mode::kOneByOne ? "db/script?session=&bail=" : "db/script?session=&atomic=";
   if (mode == Mode::kAtomicAndLast) url += "&last=";
-  Result<curl::Response> sent = send_with_session(url, statements);
+  Result<curl::Response> sent = send_with_session(url, statements, taker_for(statements));
   if (may_change_data(statements)) note_write(sent);
   Response response = parse_results(std::move(sent));
   const bool has_failed_whole = response.ok() && !response->error.empty() && !response->is_undone;
@@ -236,8 +256,10 @@ ScriptClient::Response ScriptClient::run_at(const PastTarget& target, std::strin
   // The node would accept some of these, but their effect would end with the request.
   if (sql::control_of(statement) != sql::Control::kNone || protects_rows(statement))
     return past_is_read_only();
-  Response response =
-      results_in(read_past(node_, target, request_to("db/query", {statement}), "query"));
+  Response response = results_in(send_for_rows(
+      request_to("db/query", {statement}), taker_for({statement}), [&](curl::Request request) {
+        return read_past(node_, target, std::move(request), "query");
+      }));
   const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
   if (response.ok() && std::ranges::any_of(response->results, writes)) return past_is_read_only();
   return response;
@@ -248,11 +270,15 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
   const char* const url = is_transaction          ? "db/execute?transaction="
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
-  Result<curl::Response> response = node_.send_statements(request_to(url, statements));
+  const auto send_to = [&](const char* path) {
+    return send_for_rows(
+        request_to(path, statements), taker_for(statements),
+        [this](curl::Request request) { return node_.send_statements(std::move(request)); });
+  };
+  Result<curl::Response> response = send_to(url);
   if (may_change_data(statements)) note_write(response);
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
-    Response read = results_in(
-        node_.send(request_to(is_transaction ? "db/query?transaction=" : "db/query", statements)));
+    Response read = results_in(send_to(is_transaction ? "db/query?transaction=" : "db/query"));
     const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
     if (read.ok() && std::ranges::none_of(read->results, writes)) return read;
   }

@@ -2,13 +2,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/result.h"
 #include "tools/output/results.h"
+#include "tools/output/row_stream.h"
 #include "tools/shell/node_client.h"
 #include "tools/shell/settings.h"
 
@@ -24,8 +27,13 @@ class ScriptClient {
   using Texts = std::vector<std::string_view>;
   using Response = Result<output::SqlResponse>;
 
-  // Both must outlive *this.
-  ScriptClient(NodeClient& node, const Settings& settings) : node_(node), settings_(settings) {}
+  // Returns who takes the rows of a large result while they arrive; empty: they are collected.
+  using TakerOfRows = std::function<output::RowStream::OnRows()>;
+
+  // The references must outlive *this. If run(), run_plainly() or run_at() gets one SELECT, its
+  // result lacks the rows that were taken.
+  ScriptClient(NodeClient& node, const Settings& settings, TakerOfRows taker_of_rows)
+      : node_(node), settings_(settings), taker_of_rows_(std::move(taker_of_rows)) {}
 
   enum class Mode : std::uint8_t {
     // The server refuses the first commit after which it could not return the session.
@@ -92,12 +100,15 @@ class ScriptClient {
  private:
   [[nodiscard]] curl::Request request_to(std::string url, const Texts& texts) const;
   // For the routes that rqlite does not have.
-  Result<curl::Response> send_with_session(const std::string& url, Texts statements);
+  Result<curl::Response> send_with_session(const std::string& url, Texts statements,
+                                           output::RowStream::OnRows on_rows = nullptr);
+  [[nodiscard]] output::RowStream::OnRows taker_for(const Texts& statements) const;
   Response call(const std::string& action, std::string_view statement);
   Response keep_session(Response response);
 
   NodeClient& node_;
   const Settings& settings_;
+  const TakerOfRows taker_of_rows_;
   std::string session_;  // as in command/session.h
   std::string transaction_;
   std::uint64_t view_index_ = 0;  // of the state that the transaction reads

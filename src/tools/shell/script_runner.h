@@ -48,13 +48,17 @@ class ScriptRunner {
    public:
     virtual ~Listener() = default;
     virtual void on_result(const output::SqlResult& result, const Place& place) = 0;
+    // See ScriptClient::TakerOfRows. on_result() or on_error() follows the rows that it has taken.
+    virtual output::RowStream::OnRows taker_of_rows() { return nullptr; }
     virtual void on_error(const Status& error, const Place& place) = 0;
     virtual void on_rest_of_line_skipped(const Place& place) = 0;
   };
 
   // All must outlive *this.
   ScriptRunner(NodeClient& node, const Settings& settings, Listener& listener)
-      : client_(node, settings), settings_(settings), listener_(listener) {}
+      : client_(node, settings, [&listener] { return listener.taker_of_rows(); }),
+        settings_(settings),
+        listener_(listener) {}
 
   // Returns the text that follows a statement, as far as it is known. It may wait for that.
   using Peek = std::function<std::string()>;

@@ -15,6 +15,7 @@ namespace rqlite::shell {
 namespace {
 
 constexpr int kUnauthorized = 401;
+constexpr const char* kIncomplete = "the result is incomplete: ";
 constexpr std::uint64_t kExitStatusMax = 255;
 // How far the shell looks beyond a DROP TABLE.
 constexpr std::size_t kPeekedBytes = 64 << 10;
@@ -200,7 +201,7 @@ void Session::interrupt() {
 }
 
 void Session::on_error(const Status& error, const Place& place) {
-  console_.write_error(error.text());
+  console_.write_error((std::exchange(has_shown_rows_, false) ? kIncomplete : "") + error.text());
   locate(place, error.text());
   if (error.code() == Code::kUnknown) {
     console_.explain("The node may have received the request, and may still execute it.");
@@ -288,16 +289,31 @@ Status Session::run_query(std::string_view sql) {
   return {};
 }
 
-void Session::show(const output::SqlResult& table) {
+void Session::show(const output::SqlResult& table, output::Part part) {
   output::TableStyle style = settings_.style;
   style.is_for_terminal = console_.results_are_for_terminal();
   console_.write_rows([&](output::TextSink& sink) {
     UntilInterrupted rows(sink, *this);
-    write_table(table, style, rows);
+    write_table(table, style, rows, part);
   });
 }
 
+output::RowStream::OnRows Session::taker_of_rows() {
+  // A pager gets a result as a whole.
+  if (!output::can_write_in_parts(settings_.style.mode) || console_.results_are_for_terminal())
+    return nullptr;
+  return [this](const output::SqlResult& rows) {
+    show(rows, {.is_first = !std::exchange(has_shown_rows_, true), .is_last = false});
+    const bool goes_on = console_.results().wants_more();
+    return goes_on ? Status() : Status(Code::kFailed, "the rows cannot be written");
+  };
+}
+
 void Session::on_result(const output::SqlResult& result, const Place& place) {
+  const bool is_first = !std::exchange(has_shown_rows_, false);
+  // Where the first rows have gone, an error might pass for one more row.
+  if (!is_first && !result.error.empty())
+    return on_error({Code::kFailed, kIncomplete + result.error}, place);
   output::TextSink& out = console_.results();
   if (!result.error.empty()) {
     out.write("Error: " + result.error + "\n");
@@ -305,7 +321,7 @@ void Session::on_result(const output::SqlResult& result, const Place& place) {
     return fail(place);
   }
   if (result.is_table) {
-    show(result);
+    show(result, {.is_first = is_first});
     if (is_interrupted()) return report({Code::kFailed, "interrupted"});
     if (settings_.timer) out.write(fmt::format("Run Time: {:.6f} seconds\n", result.seconds));
     return;

@@ -89,7 +89,7 @@ class Session final : private ScriptRunner::Listener {
   // Writes a result as that of a statement.
   void show_result(const output::SqlResult& result) { on_result(result, place_); }
   // Writes rows as the settings say, until the user interrupts it.
-  void show(const output::SqlResult& table);
+  void show(const output::SqlResult& table, output::Part part = {});
 
   // Whether the user wants the command to end. The command has to call handle_interrupts() before.
   [[nodiscard]] bool is_interrupted() const { return is_interrupted_; }
@@ -105,6 +105,7 @@ class Session final : private ScriptRunner::Listener {
   bool run_command(std::string_view line);
   void run_statements(std::string_view text, const Peek& peek);
   void on_result(const output::SqlResult& result, const Place& place) override;
+  output::RowStream::OnRows taker_of_rows() override;
   void on_error(const Status& error, const Place& place) override;
   void on_rest_of_line_skipped(const Place& place) override;
   void report(const Status& status) {
@@ -120,7 +121,8 @@ class Session final : private ScriptRunner::Listener {
   ScriptRunner script_{node_, settings_, *this};
   Place place_;  // of what runs
   bool has_failed_ = false;
-  std::uint64_t groups_ = 0;  // see Place
+  bool has_shown_rows_ = false;  // of the result that is arriving
+  std::uint64_t groups_ = 0;     // see Place
   int exit_status_ = 0;
   int files_open_ = 0;
   std::atomic<bool> is_interrupted_{false};
