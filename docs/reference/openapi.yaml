@@ -289,6 +289,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/retries"
         - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/fmt_of_query"
         - $ref: "#/components/parameters/associative"
         - $ref: "#/components/parameters/blob_array"
         - $ref: "#/components/parameters/verbatim"
@@ -303,7 +304,7 @@ paths:
         - $ref: "#/components/parameters/inexact"
         - $ref: "#/components/parameters/noleader"
       responses:
-        "200": {$ref: "#/components/responses/Results"}
+        "200": {$ref: "#/components/responses/ResultsOrCsv"}
         "301": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -331,6 +332,7 @@ paths:
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/retries"
         - $ref: "#/components/parameters/redirect"
+        - $ref: "#/components/parameters/fmt_of_query"
         - $ref: "#/components/parameters/associative"
         - $ref: "#/components/parameters/blob_array"
         - $ref: "#/components/parameters/verbatim"
@@ -346,7 +348,7 @@ paths:
         - $ref: "#/components/parameters/noleader"
       requestBody: {$ref: "#/components/requestBodies/StatementsOrText"}
       responses:
-        "200": {$ref: "#/components/responses/Results"}
+        "200": {$ref: "#/components/responses/ResultsOrCsv"}
         "301": {$ref: "#/components/responses/ToLeader"}
         "400": {$ref: "#/components/responses/BadRequest"}
         "401": {$ref: "#/components/responses/Unauthorized"}
@@ -2054,6 +2056,11 @@ components:
       in: query
       description: A SQLite file in WAL mode (`binary`) or in rollback journal mode (`delete`), or SQL text.
       schema: {type: string, enum: [binary, delete, sql], default: binary}
+    fmt_of_query:
+      name: fmt
+      in: query
+      description: "`csv` returns the result of one statement as CSV, as the header `Accept: text/csv` does."
+      schema: {type: string, enum: [json, csv], default: json}
     freshness:
       name: freshness
       in: query
@@ -2361,6 +2368,15 @@ components:
       content:
         application/json:
           schema: {$ref: "#/components/schemas/Results"}
+    ResultsOrCsv:
+      description: The results. JSON may have an `error`; a response with CSV is aborted instead.
+      headers:
+        X-Rqlite-Served-By: {$ref: "#/components/headers/ServedBy"}
+      content:
+        application/json:
+          schema: {$ref: "#/components/schemas/Results"}
+        text/csv:
+          schema: {type: string}
     Syntax:
       description: One result for each statement.
       content:

@@ -29,6 +29,7 @@ RequestOptions::RequestOptions(const net::Parameters& parameters, Counters& to_c
              .errors = error_form_of(parameters)},
       flags(flags_of(parameters)),
       raft_index(parameters.has("raft_index")),
+      is_csv(asks_for_csv(parameters)),
       started(std::chrono::steady_clock::now()),
       counters(&to_count_in) {}
 
@@ -45,6 +46,10 @@ results::ResultsJson::Envelope RequestOptions::envelope() const {
         std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
   }
   return envelope;
+}
+
+bool asks_for_csv(const net::Parameters& parameters) {
+  return equal_ignoring_case(parameters.text("fmt", ""), "csv");
 }
 
 Nanos timeout_of(const net::Parameters& parameters) {
@@ -76,6 +81,7 @@ void note_key(net::Response& response, const command::RequestResult& result) {
 }
 
 net::Response failed_request(const RequestOptions& options, const std::string& error) {
+  if (options.is_csv) return net::Response::text(400, error);
   results::ResultsJson::Envelope envelope = options.envelope();
   envelope.error = error;
   return net::Response::json(results::ResultsJson(options.format).finish(envelope));
@@ -124,6 +130,7 @@ net::Response refused(const RequestOptions& options, const Status& why) {
     case Code::kDenied:
       break;
   }
+  if (options.is_csv && why.code() != Code::kInvalid) return retry_later(why.text());
   return failed_request(options, why.text());
 }
 

@@ -34,6 +34,7 @@ struct RequestOptions {
   results::ResultFormat format;
   command::RequestFlags flags;
   bool raft_index;
+  bool is_csv;                    // so no error may have status 200
   bool names_error_line = false;  // in kErrorLineHeader
   TimePoint started;
   std::string_view content_type = net::kJsonType;  // of the results; a constant
@@ -44,6 +45,9 @@ struct RequestOptions {
   // The envelope of a response, with the time since `started` if the client asked for timings.
   [[nodiscard]] results::ResultsJson::Envelope envelope() const;
 };
+
+// Whether the parameter `fmt` says so.
+bool asks_for_csv(const net::Parameters& parameters);
 
 // The parameter `timeout`, or its default.
 Nanos timeout_of(const net::Parameters& parameters);
@@ -63,7 +67,7 @@ bool is_tool_call(const net::Request& request);
 // refusal if the key was used for another request.
 void note_key(net::Response& response, const command::RequestResult& result);
 
-// The response to a request that failed as a whole. Its status is 200.
+// The response to a request that failed as a whole. Its status is 200, or for CSV 400.
 net::Response failed_request(const RequestOptions& options, const std::string& error);
 
 // 503 for a request that was not begun and may succeed soon. Retry-After tells clients and proxies

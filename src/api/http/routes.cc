@@ -24,6 +24,7 @@
 #include "api/http/queue/queued_write.h"
 #include "api/http/queue/rows.h"
 #include "api/http/sql/cancel.h"
+#include "api/http/sql/csv_reply.h"
 #include "api/http/sql/dry_run.h"
 #include "api/http/sql/execute.h"
 #include "api/http/sql/query.h"
@@ -48,9 +49,13 @@ bool asks_for_this_node(const net::Request& request) { return request.parameters
 
 constexpr Traits kOfExecute{Body::kListOrText, true, true, "Execute"};
 constexpr Traits kOfQueued{Body::kListOrText, true, true, "Execute", false, asks_for_the_queue};
-constexpr Traits kOfQuery{.body = Body::kListOrText, .name = "query", .reads = true};
-constexpr Traits kOfPastQuery{
-    .body = Body::kListOrText, .name = "query", .reads = true, .takes = asks_for_the_past};
+constexpr Traits kOfQuery{
+    .body = Body::kListOrText, .name = "query", .reads = true, .makes_csv = true};
+constexpr Traits kOfPastQuery{.body = Body::kListOrText,
+                              .name = "query",
+                              .reads = true,
+                              .takes = asks_for_the_past,
+                              .makes_csv = true};
 constexpr Traits kOfPastBackup{.name = "backup", .reads = true, .takes = asks_for_the_past};
 constexpr Traits kOfLocalBackup{.name = "backup", .reads = true, .takes = asks_for_this_node};
 constexpr Traits kOfDryRun{.body = Body::kList, .may_write = true, .reads = true};
@@ -103,7 +108,8 @@ Status Route::read_target(net::Request& request) const {
                                  json_string(rest)));
     }
   }
-  return parameters.read(request);
+  RETURN_IF_ERROR(parameters.read(request));
+  return traits.makes_csv ? read_result_format(request) : Status();
 }
 
 bool Route::allows(std::string_view method) const {
@@ -132,12 +138,12 @@ std::span<const Route> routes() {
        kOfExecute},
       {"/db/query", true, "GET POST", {kQuery, kHistory}, net::kJsonType, Counter::kQueries,
        routed(kReadyLeader, past_query_operation()),
-       takes({"q at before inexact noleader", kTransaction, kReads, kResults, kForwarding})
+       takes({"q fmt at before inexact noleader", kTransaction, kReads, kResults, kForwarding})
            .guards({kTransaction, kReadGuards}),
        kOfPastQuery},
       {"/db/query", true, "GET POST", or_limited({kQuery}), net::kJsonType, Counter::kQueries,
        routed(kByLevel, query_operation()),
-       takes({"q at before inexact noleader", kTransaction, kReads, kResults, kForwarding})
+       takes({"q fmt at before inexact noleader", kTransaction, kReads, kResults, kForwarding})
            .guards({kTransaction, kReadGuards}),
        kOfQuery},
       {"/db/watch", false, "GET POST", or_limited({kQuery}), net::kJsonType, {},

@@ -30,6 +30,7 @@ struct Traits {
   bool (*takes)(const net::Request&) = nullptr;
   bool sends_events = false;
   bool fails_in_json = false;
+  bool makes_csv = false;  // if the parameter `fmt` or the header Accept asks for it
 };
 
 // The first matching route wins. A prefix matches every path that begins with it, but if the route

@@ -1,5 +1,3 @@
-#include "api/http/history/past_reads.h"
-
 #include <fmt/format.h>
 
 #include <functional>
@@ -7,6 +5,7 @@
 
 #include "api/http/admin/backup.h"
 #include "api/http/history/history_job.h"
+#include "api/http/history/past_reads.h"
 #include "api/http/sql/query.h"
 #include "services/history/awaiting.h"
 #include "storage/replica/database.h"
@@ -113,7 +112,7 @@ bool asks_for_the_past(const net::Request& request) {
   return request.parameters.has("at") || request.parameters.has("before");
 }
 
-Operation past_query_operation() { return history_operation(past_query_here); }
+Operation past_query_operation() { return history_operation(past_query_here, refuses_query); }
 
 Operation past_backup_operation() { return history_operation(past_backup_here); }
 

@@ -10,12 +10,13 @@
 #include "api/http/request_options.h"
 #include "api/http/routing/parameter.h"
 #include "api/http/routing/read_level.h"
+#include "api/http/sql/csv_reply.h"
 #include "api/http/sql/execute.h"
+#include "api/http/sql/read_reply.h"
 #include "api/http/sql/sql_request.h"
 #include "common/base/check.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
-#include "common/net/connection_reply.h"
 #include "common/net/watch_client.h"
 #include "common/sql/statements.h"
 #include "services/requests/requests.h"
@@ -33,16 +34,15 @@ namespace rqlite::http {
 
 namespace {
 
-class QueryReply final : public execution::QuerySink {
+class QueryReply final : public ReadReply {
  public:
-  explicit QueryReply(Recipient to) : to_(std::move(to)), json_(to_.options.format) {}
+  explicit QueryReply(Recipient recipient)
+      : ReadReply(std::move(recipient)), json_(to().options.format) {}
 
   void report_no_changes() { reports_changes_ = true; }
-  // The read's time would say nothing about the latency of the database.
-  void leave_out_of_metrics() { is_measured_ = false; }
 
   void begin(bool may_block) override {
-    json_ = results::ResultsJson(to_.options.format);
+    json_ = results::ResultsJson(to().options.format);
     may_block_ = may_block;
   }
   void columns(std::vector<std::string> names, std::vector<std::string> types) override {
@@ -57,40 +57,23 @@ class QueryReply final : public execution::QuerySink {
     send_if_huge();
   }
   void failed(std::string error, sqlite::ErrorCodes codes) override {
-    const bool stopped = to_.reply->stop_switch().is_on();
-    json_.fail_rows(stopped ? "the statement was stopped" : error, codes);
+    json_.fail_rows(is_stopped() ? kStopped : error, codes);
     send_if_huge();
   }
   void set_session(const std::string& session) override { session_ = session; }
-  void leave() override {
-    to_.reply->stop_switch().connect();
-    gone_ = net::watch_client(*to_.reply);
-  }
-  bool is_wanted() override {
-    return !is_cut_ && !gone_.stop_requested() && !to_.reply->stop_switch().is_on();
-  }
-  void cut_off() override { to_.reply->cut_body(); }
-  bool post(std::move_only_function<void()> work) override {
-    to_.reply->post(std::move(work));
-    return true;
-  }
+  bool is_wanted() override { return !is_cut_ && ReadReply::is_wanted(); }
 
   void finished(const Status& status, raft::Index index) override {
-    if (status.ok() && is_measured_) {
-      const std::chrono::duration<double> took =
-          std::chrono::steady_clock::now() - to_.options.started;
-      to_.options.counters->read_seconds.add(took.count());
-    }
+    if (status.ok()) measure();
     if (stream_) return finish_stream(status, index);
-    if (!status.ok() && to_.on_rejected) return to_.on_rejected(status);
-    if (!status.ok()) return to_.reply->send(refused(to_.options, status));
-    to_.reply->send(results_response(std::move(json_).finish(envelope(index)), to_.served_by));
+    if (!status.ok()) return reject(status);
+    to().reply->send(results_response(std::move(json_).finish(envelope(index)), to().served_by));
   }
 
  private:
   [[nodiscard]] results::ResultsJson::Envelope envelope(raft::Index index) const {
-    results::ResultsJson::Envelope envelope = to_.options.envelope();
-    if (to_.options.raft_index) envelope.raft_index = index.value();
+    results::ResultsJson::Envelope envelope = to().options.envelope();
+    if (to().options.raft_index) envelope.raft_index = index.value();
     envelope.session = session_;
     if (reports_changes_) envelope.changes.emplace();
     return envelope;
@@ -98,7 +81,7 @@ class QueryReply final : public execution::QuerySink {
 
   // Sends the text so far. False: the client needs no more.
   bool send_piece() {
-    if (!stream_) stream_ = to_.reply->begin(results_response({}, to_.served_by));
+    if (!stream_) stream_ = to().reply->begin(results_response({}, to().served_by));
     return stream_->write(json_.take());
   }
 
@@ -119,19 +102,18 @@ class QueryReply final : public execution::QuerySink {
     if (stream_->write(std::move(json_).finish(last))) stream_->finish();
   }
 
-  // Larger results are sent while they are read.
-  static constexpr std::size_t kPieceBytes = net::Outflow::kPieceBytes;
-
-  const Recipient to_;
   results::ResultsJson json_;
   std::string session_;
   bool may_block_ = false;
   bool reports_changes_ = false;
-  bool is_measured_ = true;
   bool is_cut_ = false;                      // the client needs no more
-  std::stop_token gone_;                     // of the client; empty until leave()
   std::unique_ptr<net::BodyStream> stream_;  // once the response has begun
 };
+
+std::unique_ptr<ReadReply> make_query_reply(Recipient to) {
+  if (to.options.is_csv) return make_csv_reply(std::move(to));
+  return std::make_unique<QueryReply>(std::move(to));
+}
 
 // A query with the options of a request, but without its statements. `is_current`: this follower
 // has caught up for it.
@@ -168,7 +150,7 @@ void query_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
       accept_query(node, request, options, *reply, attempt.is_current);
   if (!query) return;
   Recipient to{options, std::move(reply), node.served_by(request), std::move(attempt.on_rejected)};
-  node.database().query(*std::move(query), std::make_unique<QueryReply>(std::move(to)));
+  node.database().query(*std::move(query), make_query_reply(std::move(to)));
 }
 
 // The client of a request that may read or write.
@@ -244,8 +226,9 @@ QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
   return [&node, &served_by = node.served_by(request), options, reply,
           query = *std::move(query)](sqlite::Connection& connection) {
     Status failure;
-    QueryReply sink({options, reply, served_by, [&failure](const Status& why) { failure = why; }});
-    sink.leave_out_of_metrics();
+    const std::unique_ptr<ReadReply> sink = make_query_reply(
+        {options, reply, served_by, [&failure](const Status& why) { failure = why; }});
+    sink->leave_out_of_metrics();
     reply->stop_switch().connect();
     sqlite::StatementCache cache;
     execution::QueryRunner runner(connection, cache, node.clock(),
@@ -255,9 +238,9 @@ QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
         query.timeout > Nanos(0) ? later(node.clock().now(), query.timeout) : TimePoint::max();
     std::optional<MemoryBudget::Share> memory;
     if (MemoryBudget* budget = node.memory().options().budget) memory.emplace(*budget);
-    const Status status = runner.run(query, deadline, sink, memory ? &*memory : nullptr);
+    const Status status = runner.run(query, deadline, *sink, memory ? &*memory : nullptr);
     memory.reset();
-    sink.finished(status, {});
+    sink->finished(status, {});
     return failure;
   };
 }
@@ -269,7 +252,17 @@ std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptio
   return net::Response::text(501, status.text());
 }
 
-Operation query_operation() { return {.run = query_here, .proxy_options = read_proxy_options}; }
+bool refuses_query(LocalNode& node, net::Request& request, net::Reply& reply) {
+  // An earlier release as the leader would respond with JSON.
+  if (!asks_for_csv(request.parameters) || !node.is_open() || node.member().is_leader())
+    return false;
+  const Status level = requests::has_level(node.member(), command::kNinthLevel);
+  return !level.ok() && refuse_with(retry_later(level.text()), reply);
+}
+
+Operation query_operation() {
+  return {.refuses = refuses_query, .run = query_here, .proxy_options = read_proxy_options};
+}
 
 Operation unified_operation() {
   return {.refuses = refuses_unified,

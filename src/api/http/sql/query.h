@@ -17,6 +17,9 @@ namespace rqlite::http {
 // GET and POST /db/query: runs statements that read, on the node that their level asks for.
 Operation query_operation();
 
+// Its Operation::refuses, which reads of the past share.
+bool refuses_query(LocalNode& node, net::Request& request, net::Reply& reply);
+
 // POST /db/request: runs statements that read or write. If all only read, they run as a query;
 // otherwise the leader writes them to the log as one entry. POST /db/script does the same for a
 // part of a script (command::RequestFlags::script).

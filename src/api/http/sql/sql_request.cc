@@ -44,6 +44,8 @@ std::optional<net::Response> check_statements(LocalNode& node, const RequestOpti
   if (!parsed.ok()) return net::Response::text(400, parsed.error().text());
   if (route.counter) node.counters().add(*route.counter, parsed->count);
   if (parsed->count == 0) return net::Response::text(400, "no statements");
+  if (options.is_csv && parsed->count > 1)
+    return net::Response::text(400, "CSV has the result of one statement: send each by itself");
   const std::string why = route.may_write ? node.refusal(*parsed) : parsed->forbidden;
   if (why.empty()) return std::nullopt;
   net::Response response = failed_request(options, why);
