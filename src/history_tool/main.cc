@@ -61,7 +61,6 @@ int run(const std::vector<std::string>& arguments) {
     return 2;
   }
   umask(S_IRWXG | S_IRWXO);  // a restored database is as private as a node's
-  sqlite::use_utc_as_localtime();
   const sigset_t signals = block_stop_signals();
   history::Progress progress;
   Status outcome;

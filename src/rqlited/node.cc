@@ -72,16 +72,6 @@ OpenFiles plan_open_files(const Options& options) {
   return shares;
 }
 
-void ignore_time_zone() {
-  sqlite::use_utc_as_localtime();
-  tzset();
-  if (timezone == 0 && daylight == 0) return;
-  warn("rqlited",
-       "SQL ignores TZ and this machine's time zone, {}: 'localtime' is UTC, so that all members "
-       "compute the same. Use an offset such as '-05:00' instead",
-       tzname[0]);
-}
-
 }  // namespace
 
 Status Node::start(const std::function<bool()>& stop_is_wanted) {
@@ -103,7 +93,6 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
   };
   return {
       check_sqlite,
-      cannot_fail(ignore_time_zone),
       cannot_fail([this] { shares_ = plan_open_files(options_); }),
       [this] {
         return profiles_.create(posix_file_system(), {options_.cpu_profile, options_.mem_profile,
@@ -403,6 +392,7 @@ Status Node::open_cluster() {
   founding.wants_vote = !options_.raft_non_voter;
   founding.expect = founders();
   founding.level_max = options_.held(command::kLevelMax);
+  founding.time_zone = own_time_zone(options_).zone;
   founding.awaits_backup = founding.expect > 0 && !options_.auto_restore.empty();
   return cluster_->read_vote(std::move(founding), posix_file_system(), paths_.founding())
       .with_context("failed to open store");

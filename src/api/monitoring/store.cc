@@ -237,6 +237,8 @@ JsonTree store_status(replica::Store& store, const DiskUsage& usage) {
   if (report.appended_at != WallTime()) {
     tree["leader_appended_at_time"] = json::date_of_time(report.appended_at);
   }
+  const TimeZone zone = store.member().time_zone();
+  tree["time_zone"] = std::string(zone.is_set() ? zone.name() : "UTC");
   tree["strong_read_term"] = report.reads.strong_term.value();
   // These are the flags; raft.config has the values in effect.
   const replica::Store::Options::Asked& asked = options.asked;

@@ -153,7 +153,8 @@ void Founder::found(bool begins) {
   log("cluster-bootstrap", "cluster bootstrap successful, servers: {}",
       fmt::join(names_of(members), ", "));
   const Attempt& attempt = *vote_.state().attempt;
-  store->found(attempt.cluster_id, members, begins, attempt.awaits_backup, attempt.level);
+  store->found(attempt.cluster_id, members, begins, attempt.awaits_backup, attempt.level,
+               attempt.time_zone);
 }
 
 std::vector<FoundingRound::Reply> Founder::ask(const std::vector<FoundingRound::Call>& calls,
@@ -199,9 +200,9 @@ FoundingRound::Ending Founder::round(const std::vector<std::string>& addresses,
     MutexLock lock(mutex_);
     addresses_ = addresses;
   }
-  FoundingRound round(
-      {options_.identity.raft_id, options_.raft_address, options_.expect, addresses}, patience_,
-      [] { return replica::make_cluster_id(); });
+  FoundingRound round({options_.identity.raft_id, options_.raft_address, options_.expect, addresses,
+                       options_.time_zone},
+                      patience_, [] { return replica::make_cluster_id(); });
   bool has_said = false;
   while (!round.calls().empty() && !options.stop_is_wanted()) {
     const std::vector<FoundingRound::Call> calls = round.calls();

@@ -39,6 +39,7 @@ class Founder {
     std::uint64_t expect = 0;    // how many nodes found a cluster; 0: this node founds none
     bool awaits_backup = false;  // the cluster is to begin with a backup
     std::uint32_t level_max = command::kLevelMax;  // at which this node bootstraps a cluster
+    TimeZone time_zone = {};                       // for a cluster whose bootstrap this node begins
     // Timeout of each step of a round.
     std::chrono::nanoseconds patience{std::chrono::seconds(2)};
   };

@@ -53,6 +53,7 @@ void write_attempt(pbf_writer& writer, pbf_tag_type tag, const Attempt& attempt)
   }
   if (attempt.awaits_backup) inner.add_bool(4, true);
   if (attempt.level != command::kFirstLevel) inner.add_uint32(5, attempt.level);
+  if (attempt.time_zone.is_set()) inner.add_bytes(6, attempt.time_zone.encode());
 }
 
 // Adds a party to `attempt`. False: it is incomplete.
@@ -104,6 +105,9 @@ std::optional<Attempt> read_attempt(pbf_reader reader) {
       case varint(5):
         attempt.level = field.get_uint32();
         return attempt.level > command::kFirstLevel && attempt.level <= command::kLevelMax;
+      case text(6):
+        attempt.time_zone = TimeZone::decode(protobuf::view_of(field)).value_or(TimeZone());
+        return attempt.time_zone.is_set();
       default:
         return false;
     }

@@ -187,6 +187,7 @@ void FoundingRound::begin() {
   // The nodes that are no parties will join, so they must support the level, too.
   attempt.level = command::kLevelMax;
   for (const auto& [id, view] : views_) attempt.level = std::min(attempt.level, view.level_max);
+  if (command::has_time_zone(attempt.level)) attempt.time_zone = self_.time_zone;
   attempt.birth = {round + 1, self_.id};
   attempt.cluster_id = make_cluster_id_();
   prepare(std::move(attempt));

@@ -53,6 +53,7 @@ class FoundingRound {
     std::string raft_address;
     std::uint64_t expect = 0;            // how many members a new cluster has; 0: founds none
     std::vector<std::string> addresses;  // that it was given, with or without its own
+    TimeZone time_zone = {};             // for the new cluster
   };
   struct Call {
     std::string address;

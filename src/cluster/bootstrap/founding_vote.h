@@ -43,6 +43,8 @@ struct Attempt {
   bool awaits_backup = false;
   // The cluster level to begin with. Releases up to 0.4.0 can read only attempts of the first.
   std::uint32_t level = command::kFirstLevel;
+  // That of the node that has begun the attempt. Only from level 9 on.
+  TimeZone time_zone = {};
 
   [[nodiscard]] std::size_t majority() const { return parties.size() / 2 + 1; }
   [[nodiscard]] std::map<raft::RaftId, snapshot::Member> members() const {

@@ -90,6 +90,9 @@ void declare_flags(Flags& flags, Options& options) {
             "Configuration of -disco-mode: JSON, or the path of a JSON file. If not set, the "
             "defaults apply");
   flags.add("fk", &options.foreign_keys, "Enable SQLite foreign key constraints");
+  flags.add("time-zone", &options.time_zone,
+            "Time zone of SQL's 'localtime' in the whole cluster, such as Europe/Berlin. If not "
+            "set, a new cluster takes that of the machine, and an existing one keeps its zone");
   flags.add("db-max-ro-conns", &options.read_connections_max,
             "Maximum number of concurrent reads; 0 means no limit");
   flags.add("request-memory", &options.request_memory,

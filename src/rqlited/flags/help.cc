@@ -41,7 +41,8 @@ constexpr std::array kFlagGroups{
     FlagGroup{"Client access", "auth http- ",
               "-auth users.json -http-cert cert.pem -http-key key.pem"},
     FlagGroup{"Database",
-              "fk db- history request- auto-vacuum auto-optimize extensions vacuum- write-timeout "
+              "fk time-zone db- history request- auto-vacuum auto-optimize extensions vacuum- "
+              "write-timeout "
               "transaction- cdc- jobs ",
               "-fk -history 30d"},
     FlagGroup{"Backups", "auto-backup auto-restore ",

@@ -145,6 +145,7 @@ Result<replica::Store::Options> store_options(const Options& options) {
   store.node_id = options.node_id;
   store.raft_address = options.raft_adv_addr;
   store.connection.foreign_keys = options.foreign_keys;
+  store.time_zone = own_time_zone(options);
   store.write_timeout = options.write_timeout;
   store.slow_log = slow_log_of(options);
   store.snapshots = snapshot_options(options);
@@ -413,6 +414,13 @@ Result<NodeTls> NodeTls::open(const Options& options, FileSystem& files, const C
   tls.dialing = std::move(*dialer);
   log("rqlited", "enabling node-to-node encryption with {}", describe(tls.accepting->options()));
   return tls;
+}
+
+replica::OwnTimeZone own_time_zone(const Options& options) {
+  if (options.time_zone.empty()) return {TimeZone::of_machine()};
+  // The check of the flags has found the zone, but its files may have been replaced since.
+  const Result<TimeZone> chosen = TimeZone::named(options.time_zone);
+  return {chosen.ok() ? *chosen : TimeZone::without_offsets(options.time_zone), chosen.ok()};
 }
 
 }  // namespace rqlite::rqlited

@@ -23,6 +23,7 @@
 #include "services/watch/groups.h"
 #include "storage/execution/slow_log.h"
 #include "storage/replica/store.h"
+#include "storage/replica/time_zone_keeper.h"
 
 namespace rqlite::rqlited {
 
@@ -72,5 +73,8 @@ struct NodeTls {
   std::unique_ptr<net::TlsContext> accepting;
   std::unique_ptr<net::TlsDialer> dialing;
 };
+
+// The zone of -time-zone, or else that of the machine.
+replica::OwnTimeZone own_time_zone(const Options& options);
 
 }  // namespace rqlite::rqlited

@@ -15,6 +15,7 @@
 #include "common/base/file_system.h"
 #include "common/base/flags.h"
 #include "common/base/text.h"
+#include "common/base/time_zone.h"
 #include "rqlited/flags/flag_table.h"
 #include "rqlited/flags/help.h"
 #include "rqlited/flags/protective.h"
@@ -355,6 +356,10 @@ void validate(const Options& options, Mistakes& mistakes) {
   }
   if (const Status hosts = http::check_hosts(options.http_allow_host); !hosts.ok()) {
     note(mistakes, "-http-allow-host: " + hosts.text());
+  }
+  if (!options.time_zone.empty()) {
+    const Status known = TimeZone::named(options.time_zone).status();
+    if (!known.ok()) note(mistakes, "-time-zone: " + known.text());
   }
   if (options.queue_capacity < 1) note(mistakes, "-write-queue-capacity must be greater than 0");
   if (options.queue_batch_size < 1)

@@ -62,6 +62,7 @@ struct Options {
   std::string disco_config;  // JSON, or the path of a file that holds it
 
   bool foreign_keys = false;
+  std::string time_zone;  // empty: the cluster keeps its zone
   std::int64_t read_connections_max = 256;
   std::uint64_t request_memory = 0;
   std::string extensions_path;        // separated by commas

@@ -274,7 +274,7 @@ Status Archiver::add_writes(const history::Catalog& catalog, const history::Base
   history::WritesBlock block;
   const Status read =
       catalog.read(read_until_, through, [&](const history::Entry& entry) -> Result<bool> {
-        block.add(entry.header, entry.requests, entry.effects);
+        block.add(entry.header, entry.requests, entry.effects, entry.time_zone);
         newest = entry.header;
         if (std::ranges::any_of(entry.effects, &execution::RequestEffect::may_have_changed)) {
           segment.unix_milliseconds =

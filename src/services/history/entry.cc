@@ -32,6 +32,7 @@ constexpr std::uint64_t kHasGrowth = 2;
 constexpr std::uint64_t kCountsRewrites = 4;
 constexpr std::uint64_t kCountsCopies = 8;
 constexpr std::uint64_t kHasDetails = 16;
+constexpr std::uint64_t kHasTimeZone = 32;
 
 // How `is_void` is stored if it is true. Earlier releases store 1, and take all but 0 for true.
 constexpr std::uint64_t kVoid = 2;
@@ -70,6 +71,8 @@ class EntryReader {
     const std::uint64_t rewritten_bytes = (flags & kCountsRewrites) != 0 ? number() : 0;
     const std::uint64_t database_bytes = (flags & kCountsCopies) != 0 ? number() : 0;
     header.budget = {number(), number(), number(), rewritten_bytes, database_bytes};
+    if ((flags & kHasTimeZone) != 0) read_zone();
+    entry.time_zone = zone_;
     for (std::uint64_t left = number(); left > 0; left--) read_request(entry, flags);
     return entry;
   }
@@ -84,6 +87,12 @@ class EntryReader {
     if (size > static_cast<std::uint64_t>(end_ - at_)) throw protozero::exception();
     at_ += size;
     return {at_ - size, size};
+  }
+  void read_zone() {
+    const BytesView encoded = bytes(number());
+    const std::optional<TimeZone> zone = encoded.empty() ? TimeZone() : TimeZone::decode(encoded);
+    if (!zone) throw protozero::exception();
+    zone_ = *zone;
   }
   void read_request(Entry& entry, std::uint64_t flags) {
     const std::uint64_t size = number();
@@ -110,6 +119,7 @@ class EntryReader {
   std::uint64_t index_ = 0;
   std::uint64_t time_ = 0;
   std::uint64_t rowid_ = 0;
+  TimeZone zone_;
 };
 
 }  // namespace
@@ -123,7 +133,7 @@ std::vector<std::string> tables_of(const execution::RequestEffect& effect) {
 }
 
 void WritesBlock::add(const command::Header& header, std::span<const BytesView> requests,
-                      std::span<const execution::RequestEffect> effects) {
+                      std::span<const execution::RequestEffect> effects, const TimeZone& zone) {
   CHECK(requests.size() == effects.size());
   // Growing would copy the block, and the bytes behind a large request would double its memory.
   constexpr std::size_t kNumbersBytes = 32;
@@ -144,15 +154,23 @@ void WritesBlock::add(const command::Header& header, std::span<const BytesView> 
   append_number(plain_, header.seed);
   const std::uint64_t rewritten_bytes = header.budget.rewritten_bytes;
   const std::uint64_t database_bytes = header.budget.database_bytes;
+  const bool has_new_zone = zone != zone_ && !(zone.is_utc() && zone_.is_utc());
+  zone_ = zone;
   append_varints(plain_, header.level,
                  (header.foreign_keys ? kHasForeignKeys : 0) | (header.growth ? kHasGrowth : 0) |
                      (rewritten_bytes != 0 ? kCountsRewrites : 0) |
-                     (database_bytes != 0 ? kCountsCopies : 0) | (has_details ? kHasDetails : 0));
+                     (database_bytes != 0 ? kCountsCopies : 0) | (has_details ? kHasDetails : 0) |
+                     (has_new_zone ? kHasTimeZone : 0));
   if (header.growth) append_varints(plain_, protozero::encode_zigzag64(*header.growth));
   if (rewritten_bytes != 0) append_varints(plain_, rewritten_bytes);
   if (database_bytes != 0) append_varints(plain_, database_bytes);
-  append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes,
-                 requests.size());
+  append_varints(plain_, header.budget.steps, header.budget.disk_bytes, header.budget.memory_bytes);
+  if (has_new_zone) {
+    const Bytes encoded = zone.is_utc() ? Bytes() : zone.encode();
+    append_varints(plain_, encoded.size());
+    plain_ += encoded;
+  }
+  append_varints(plain_, requests.size());
   index_ = header.index;
   time_ = header.unix_milliseconds;
   latest_time_ = std::max(latest_time_, time_);

@@ -9,6 +9,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/result.h"
+#include "common/base/time_zone.h"
 #include "services/history/block.h"
 #include "storage/command/command.h"
 #include "storage/execution/request_effect.h"
@@ -20,6 +21,7 @@ struct Entry {
   command::Header header;                         // with its index
   std::vector<BytesView> requests;                // command/request.h; empty if it has not run
   std::vector<execution::RequestEffect> effects;  // one for each request
+  TimeZone time_zone = {};                        // in which it has run; not set if that was UTC
 };
 
 // Gets entries in order, and returns whether it wants more. Their bytes last only for the call.
@@ -34,7 +36,8 @@ std::vector<std::string> tables_of(const execution::RequestEffect& effect);
 //   entry    index and time (zigzag), each less that of the entry before; 8 bytes of seed; level;
 //            flags, of which 1 is foreign_keys; with flag 2, growth (zigzag); with flag 4, the
 //            budget's rewritten bytes; with flag 8, its database bytes; its steps, disk and
-//            memory; the number of requests
+//            memory; with flag 32, which needs level 9, the size and bytes of the time zone of this
+//            and all later entries of the block, or 0 for UTC; the number of requests
 //   request  0 if it has not run. Otherwise 1 + its size; its bytes; error; rows; last_rowid less
 //            that of the request before (zigzag); the size and bytes of `tables`; those of `ids`.
 //            With flag 16, which needs level 5: dropped_rows; is_void; the size and bytes of
@@ -43,7 +46,7 @@ class WritesBlock {
  public:
   // Only copies bytes.
   void add(const command::Header& header, std::span<const BytesView> requests,
-           std::span<const execution::RequestEffect> effects);
+           std::span<const execution::RequestEffect> effects, const TimeZone& zone = {});
   [[nodiscard]] bool empty() const { return plain_.empty(); }
   [[nodiscard]] std::size_t plain_bytes() const { return plain_.size(); }
   [[nodiscard]] bool is_full() const { return plain_.size() >= kFullBytes; }
@@ -59,6 +62,7 @@ class WritesBlock {
   std::int64_t time_ = 0;
   std::int64_t latest_time_ = INT64_MIN;
   std::int64_t rowid_ = 0;
+  TimeZone zone_;
 };
 
 // The entries of such a block. Their requests are views into `plain`, which it fills.

@@ -113,7 +113,7 @@ void Recorder::on_applied(std::span<const execution::GroupApply::Work> entries, 
     MutexLock lock(folder_mutex_);
     attempt([&]() REQUIRES(folder_mutex_) { return check_tail(entries, index); });
   }
-  const Result<std::size_t> waiting = enqueue(entries, index, took);
+  const Result<std::size_t> waiting = enqueue(entries, index, state.time_zone, took);
   if (waiting.ok() && *waiting < kWaitingBytesMax && state.history_erased_at.value() == erased_) {
     return;
   }
@@ -136,7 +136,7 @@ Status Recorder::check_tail(std::span<const execution::GroupApply::Work> entries
 }
 
 Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Work> entries,
-                                      raft::Index index, Nanos took) {
+                                      raft::Index index, const TimeZone& zone, Nanos took) {
   MutexLock lock(mutex_);
   if (!is_recording_) return std::size_t{0};
   try {
@@ -147,7 +147,7 @@ Result<std::size_t> Recorder::enqueue(std::span<const execution::GroupApply::Wor
       }
       if (std::ranges::none_of(each.effects, &execution::RequestEffect::has_run)) continue;
       if (waiting_.empty() || waiting_.back().is_full()) waiting_.emplace_back();
-      waiting_.back().add(each.command.header, each.command.requests, each.effects);
+      waiting_.back().add(each.command.header, each.command.requests, each.effects, zone);
       last_entry_ = each.command.header;
       report_.last_write = last_entry_.index;
       report_.apply_time += std::exchange(took, {});

@@ -120,7 +120,7 @@ class Recorder final : public snapshot::Observer, public Source, public SpareSpa
   void note_undo_claim(const execution::GroupApply::Work& entry) EXCLUDES(folder_mutex_);
   // Returns the size of all writes that wait.
   Result<std::size_t> enqueue(std::span<const execution::GroupApply::Work> entries,
-                              raft::Index index, Nanos took) EXCLUDES(mutex_);
+                              raft::Index index, const TimeZone& zone, Nanos took) EXCLUDES(mutex_);
   [[nodiscard]] std::size_t waiting_bytes() const REQUIRES(mutex_);
   void follow_snapshot(const snapshot::SnapshotRecord& record, snapshot::MainFile main,
                        bool replaced) EXCLUDES(folder_mutex_);

@@ -104,6 +104,8 @@ Status Replayer::add(const Entry& entry, Point until, Progress& progress) {
     RETURN_IF_ERROR(run(progress));
     RETURN_IF_ERROR(writer_->recompute_like_results());
   }
+  if (entry.time_zone != writer_->time_zone()) RETURN_IF_ERROR(run(progress));
+  writer_->set_time_zone(entry.time_zone);
   execution::GroupApply::Work& work = work_.emplace_back();
   work.command.header = entry.header;
   // Another SQLite may need more steps for what has succeeded. What has failed may be endless.

@@ -21,8 +21,7 @@
 namespace rqlite::history {
 
 // Runs recorded writes again on a copy of their base, with the code that applies the log. It syncs
-// nothing, and leaves the files "-wal" and "-shm" beside the copy. The process must have called
-// sqlite::use_utc_as_localtime().
+// nothing, and leaves the files "-wal" and "-shm" beside the copy.
 //
 // Threads: one at a time. Failure: any error is final. kInvalid: another engine has recorded a
 // write, or its effect is not the recorded one.

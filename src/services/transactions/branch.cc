@@ -179,6 +179,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
         {.level = options_.level(), .foreign_keys = options_.connection.foreign_keys});
   }
   if (!ready.ok()) return why_ended(Fault::kStorage, ready.text());
+  writer_->set_time_zone(options_.time_zone());
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
   const bool adds_checks =
@@ -250,6 +251,7 @@ Result<DryRunReply> Branch::dry_run(std::unique_ptr<snapshot::View> view, BytesV
   Status status = connect({state.counters, state.foreign_keys});
   if (status.ok()) status = writer_->set_up_for(entry);
   if (status.ok() && fits()) {
+    writer_->set_time_zone(options_.time_zone());
     writer_->begin_entry(entry);
     MemoryScope memory(options_.budget, memory_pool_, watch.is_over);
     status = apply(command::first_request(request), watch, memory, reply);

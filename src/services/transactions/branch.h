@@ -50,6 +50,7 @@ class Branch {
     execution::SlowLog slow_log = {};
     // The cluster's level, whose rules the members will follow at the commit. Any thread calls it.
     std::function<std::uint32_t()> level = [] { return command::kLevelMax; };
+    std::function<TimeZone()> time_zone = [] { return TimeZone(); };  // likewise
     MemoryBudget* budget = nullptr;              // for large values; null: no limit
     std::uint64_t values_bytes_max = 0;          // as sqlite::Budget::memory_bytes
     std::uint64_t written_bytes_max = 64 << 20;  // beyond the connection's cache

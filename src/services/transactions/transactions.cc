@@ -43,6 +43,7 @@ Branch::Options branch_options(const Transactions::Node& node) {
           .slow_log = node.database.slow_log(),
           // The node that a transaction came from has seen level 3, and this one may lag behind.
           .level = [&self = node.self] { return std::max(self.level(), command::kThirdLevel); },
+          .time_zone = [&self = node.self] { return self.time_zone(); },
           .budget = node.budget,
           .values_bytes_max = replica::Resources{.memory_bytes = memory_limit()}
                                   .budget_for(Branch::Options().record_bytes_max)

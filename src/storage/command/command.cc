@@ -47,6 +47,7 @@ struct CommandField {
     kKeep = 33,
     kBackupOrigin = 34,
     kBackupKeys = 35,
+    kTimeZone = 36,
   };
 };
 
@@ -143,6 +144,12 @@ Bytes encode_command(HistoryErasure /*erasure*/, const Header& header) {
   return bytes;
 }
 
+Bytes encode_command(const TimeZoneChange& change, const Header& header) {
+  Bytes bytes = encode_command(Bytes(), header);
+  protozero::pbf_writer(bytes).add_bytes(CommandField::kTimeZone, change.zone.encode());
+  return bytes;
+}
+
 Bytes encode_command(Keep keep, const Header& header) {
   Bytes bytes = encode_command(Bytes(), header);
   protozero::pbf_writer(bytes).add_uint64(CommandField::kKeep, keep.index);
@@ -170,6 +177,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   std::optional<LevelRaise> raise;
   std::optional<ScrubStep> scrub;
   bool erases = false;
+  std::optional<TimeZone> zone;
   std::optional<Keep> keep;
   try {
     protozero::pbf_reader reader(bytes.data(), bytes.size());
@@ -291,6 +299,10 @@ std::optional<Command> decode_command(BytesView bytes) {
         case varint(CommandField::kErasesHistory):
           erases = reader.get_uint64() != 0;
           break;
+        case text(CommandField::kTimeZone):
+          zone = TimeZone::decode(protobuf::view_of(reader));
+          if (!zone) return std::nullopt;
+          break;
         default:
           return std::nullopt;
       }
@@ -306,7 +318,8 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (command.origin && (command.place || command.requests.size() != 1)) return std::nullopt;
   if (command.header.is_open && command.requests.size() != 1) return std::nullopt;
   const int tasks = int{replacement.has_value()} + int{is_piece} + int{raise.has_value()} +
-                    int{scrub.has_value()} + int{erases} + int{keep.has_value()};
+                    int{scrub.has_value()} + int{erases} + int{zone.has_value()} +
+                    int{keep.has_value()};
   if (tasks == 0) return command;
   if (tasks > 1 || command.place || command.origin || !command.requests.empty()) {
     return std::nullopt;
@@ -317,6 +330,7 @@ std::optional<Command> decode_command(BytesView bytes) {
   if (raise) command.task = *std::move(raise);
   if (scrub) command.task = *scrub;
   if (erases) command.task = HistoryErasure();
+  if (zone) command.task = TimeZoneChange{*zone};
   if (keep) command.task = *keep;
   return command;
 }

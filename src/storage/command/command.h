@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/time_zone.h"
 #include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/sqlite/budget.h"
@@ -96,6 +97,11 @@ struct LevelRaise {
 // Makes each member delete its history of all earlier entries. From level 4 on.
 struct HistoryErasure {};
 
+// Sets the zone of 'localtime' and 'utc' from the next entry on. From level 9 on.
+struct TimeZoneChange {
+  TimeZone zone;
+};
+
 // Lets the open entry at `index` take effect, if that is the entry before this one. From level 6
 // on.
 struct Keep {
@@ -144,8 +150,9 @@ struct ScrubStep {
 //  33 uint64  index of the open entry that this one keeps
 //  34 string  where the awaited backup came from; with field 19, from level 6 on
 //  35 bytes   its idempotency keys; with field 19, from level 9 on
+//  36 bytes   the cluster's new time zone (base/time_zone.h)
 //
-// Fields 6, 14, 16, 25 and 33 come without requests. A command with neither is a barrier that a
+// Fields 6, 14, 16, 25, 33 and 36 come without requests. A command with neither is a barrier that a
 // read can wait for; it changes nothing. Field numbers are never reused, because old logs contain
 // them. An unknown field makes the command unreadable, because it must not be applied without that
 // field.
@@ -172,12 +179,15 @@ Bytes encode_command(const ScrubStep& step, const Header& header);
 // The command that erases history.
 Bytes encode_command(HistoryErasure erasure, const Header& header);
 
+// The command that changes the time zone.
+Bytes encode_command(const TimeZoneChange& change, const Header& header);
+
 // The command that keeps an open entry.
 Bytes encode_command(Keep keep, const Header& header);
 
 // What an entry does instead of running requests.
-using Task =
-    std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep, HistoryErasure, Keep>;
+using Task = std::variant<std::monostate, Replacement, Piece, LevelRaise, ScrubStep, HistoryErasure,
+                          TimeZoneChange, Keep>;
 
 struct Command {
   Header header;

@@ -165,6 +165,8 @@ constexpr bool libsql_enforces_foreign_keys(std::uint32_t founding_level) {
 // In a native request, DROP TABLE leaves other tables alone unless the whole cluster enforces
 // foreign keys. Migrations that rebuild a table would otherwise delete rows under that default.
 constexpr bool native_drops_keep_children(std::uint32_t level) { return level >= kNinthLevel; }
+// The cluster may have a time zone other than UTC (TimeZoneChange).
+constexpr bool has_time_zone(std::uint32_t level) { return level >= kNinthLevel; }
 
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
 // tests can link the same program with others (tests/blackbox/support/next_level.cc).

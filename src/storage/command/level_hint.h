@@ -10,10 +10,12 @@ inline constexpr std::string_view kWhenLevelRises =
     "The level rises once all members run this release or a later one, without -cluster-level-max";
 
 // What a client reads of a statement's error. The members of all releases store the same text, so
-// only a response can say that the cluster level is the cause.
+// only a response can say why a function is missing.
 inline std::string with_level_hint(std::string error) {
   if (error.ends_with("no such function: current_user")) {
     error += " (it needs cluster level 7. " + std::string(kWhenLevelRises) + ")";
+  } else if (error.ends_with("no such function: utc_offset")) {
+    error += " (only a request that reads, outside of a transaction, may call it)";
   }
   return error;
 }

@@ -200,6 +200,20 @@ void ReaderPool::keep_out(bool out) {
   changed_.notify_all();
 }
 
+void ReaderPool::set_time_zone(const TimeZone& zone) {
+  std::deque<std::unique_ptr<Seat>> of_old_zone;
+  MutexLock lock(mutex_);
+  if (zone == time_zone_) return;
+  time_zone_ = zone;
+  generation_++;
+  of_old_zone.swap(free_);
+}
+
+TimeZone ReaderPool::time_zone() {
+  MutexLock lock(mutex_);
+  return time_zone_;
+}
+
 ReaderPool::Counts ReaderPool::counts() {
   MutexLock lock(mutex_);
   return {free_.size() + in_use_.size(), in_use_.size()};
@@ -292,6 +306,7 @@ Status ReaderPool::connect(Seat& seat) {
   if (kept_out_) changed_.notify_all();
   if (!opened.ok()) return opened.error();
   seat.connection = std::move(*opened);
+  seat.connection->set_time_zone(time_zone_);
   seat.connected = true;
   if (closed_) seat.connection->end(kClosed);
   return follow_cluster(*seat.connection);

@@ -18,6 +18,7 @@
 #include "common/base/mutex.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
+#include "common/base/time_zone.h"
 #include "storage/execution/slow_log.h"
 #include "storage/sqlite/connection.h"
 #include "storage/sqlite/statement_cache.h"
@@ -56,7 +57,7 @@ class ReaderPool {
     std::function<void()> cut_off;      // see Reader::on_stuck()
     bool connected = false;             // in use, and `connection` may be ended
     bool is_large = false;              // in use by a large read
-    std::uint64_t generation = 0;       // of the database file
+    std::uint64_t generation = 0;       // of the database file and the time zone
     std::uint64_t schema_generation = 0;
   };
 
@@ -115,6 +116,10 @@ class ReaderPool {
   void set_foreign_keys(bool on) { foreign_keys_ = on; }
   // Sets the cluster level, which decides what later reads accept as a statement.
   void set_level(std::uint32_t level) { level_ = level; }
+
+  // Sets the zone of 'localtime' and 'utc' in later reads.
+  void set_time_zone(const TimeZone& zone) EXCLUDES(mutex_);
+  [[nodiscard]] TimeZone time_zone() EXCLUDES(mutex_);
 
   // See Writer::schema_generation(). SQLite itself does not notice new statistics in an existing
   // sqlite_stat1, because they leave the schema's version as it is.
@@ -191,6 +196,7 @@ class ReaderPool {
   bool closed_ GUARDED_BY(mutex_) = false;
   bool kept_out_ GUARDED_BY(mutex_) = false;
   std::uint64_t generation_ GUARDED_BY(mutex_) = 0;
+  TimeZone time_zone_ GUARDED_BY(mutex_);
   Threads threads_ GUARDED_BY(mutex_);
   Threads ended_ GUARDED_BY(mutex_);  // finished, not joined yet
 };

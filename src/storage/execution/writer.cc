@@ -40,6 +40,7 @@ Status Writer::connect(const SessionState& state) {
   connection_->set_wal_position(position);
   connection_->ask_every(options_.watch_steps);
   connection_->enlarge_cache(cache_bytes_);
+  connection_->set_time_zone(time_zone_);
   connection_->meter().interrupt_while(must_stop_);
   apply_settings();
   apply_foreign_keys();
@@ -113,6 +114,7 @@ Result<Writer*> Writer::for_preflights() {
   }
   preflights_->kept_foreign_keys_ = kept_foreign_keys_;
   preflights_->growth_ = growth_;
+  preflights_->set_time_zone(time_zone_);
   preflights_->keep_auto_vacuum(kept_auto_vacuum_);
   preflights_->connection_->restore_counters(connection_->counters());
   preflights_->apply_settings();
@@ -195,6 +197,11 @@ Status Writer::set_up_for(const command::Header& entry) {
       "foreign keys are {}enforced, as the leader's flag -fk says; this node's is different",
       settings_.foreign_keys ? "" : "not ");
   return {};
+}
+
+void Writer::set_time_zone(const TimeZone& zone) {
+  time_zone_ = zone;
+  if (connection_) connection_->set_time_zone(zone);
 }
 
 void Writer::begin_entry(const command::Header& entry) {

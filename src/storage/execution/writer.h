@@ -9,6 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "common/base/time_zone.h"
 #include "storage/command/command.h"
 #include "storage/execution/database_counts.h"
 #include "storage/execution/running_request.h"
@@ -37,8 +38,8 @@ struct SessionState {
 
 // The only writing connection, with its clock, its statements and its session. Settings and
 // temporary tables last only for the request that made them. So a statement's effect depends only
-// on the database, the session state and the entry, on every replica. Work that only one member
-// does must use for_preflights().
+// on the database, the session state, the time zone and the entry, on every replica. Work that only
+// one member does must use for_preflights().
 //
 // Threads: one at a time, except for counts(), table_writes() and running().
 class Writer {
@@ -82,6 +83,9 @@ class Writer {
   [[nodiscard]] bool is_set_up_for(const command::Header& entry) const {
     return settings_of(entry) == settings_;
   }
+  // The zone of 'localtime' and 'utc' for the entries that follow; at first UTC.
+  void set_time_zone(const TimeZone& zone);
+  [[nodiscard]] const TimeZone& time_zone() const { return time_zone_; }
   // Starts an entry, which sets SQL's current time and the seed of its random numbers.
   // Precondition: is_set_up_for() it.
   void begin_entry(const command::Header& entry);
@@ -284,6 +288,7 @@ class Writer {
   std::unique_ptr<sqlite::StatementCache> cache_;
   Settings settings_{command::kFirstLevel, options_.connection.foreign_keys};
   bool told_of_foreign_keys_ = false;
+  TimeZone time_zone_;
   command::Header entry_;  // the current one
   std::int64_t entry_rewritten_bytes_ =
       0;  // the meter's count for its requests, if it is tentative

@@ -124,6 +124,8 @@ class Database final {
   void on_reader(execution::ReaderPool::Job job) { parts_.readers.submit(std::move(job)); }
   // A reader for a short job on the calling thread, if one is free.
   std::optional<execution::ReaderPool::Reader> try_reader() { return parts_.readers.try_take(); }
+  // For a connection that runs clients' reads on a copy of the database.
+  [[nodiscard]] TimeZone time_zone_of_reads() { return parts_.readers.time_zone(); }
   // Runs a short job on the apply thread between two apply rounds, with Writer::for_preflights().
   using WriterJob = std::function<void(Result<execution::Writer*>)>;
   void on_writer(WriterJob job);

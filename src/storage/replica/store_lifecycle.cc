@@ -176,6 +176,7 @@ void Store::Parts::start_applying(const snapshot::SnapshotRecord& record) {
                              readers_->set_foreign_keys(writer_foreign_keys_);
                              readers_->set_schema_generation(writer_->schema_generation());
                              look_at_foreign_keys();
+                             look_at_time_zone();
                            },
                        .on_scrub_step =
                            [this](raft::Index at, const command::ScrubStep& step) {
@@ -202,6 +203,7 @@ void Store::Parts::open_readers() {
                                      .clock = clock_});
   readers_->set_foreign_keys(writer_foreign_keys_);
   readers_->set_level(view_.level());
+  readers_->set_time_zone(options_.time_zone.for_reads(view_.time_zone()));
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
 }
 
@@ -275,7 +277,7 @@ Status Store::Parts::found_if_new() {
   record = bootstrap_record(
       options_.new_cluster_id.empty() ? make_cluster_id() : options_.new_cluster_id,
       {{raft_id_, snapshot::Member{options_.node_id, options_.raft_address}}});
-  record.state.found_at(std::min(command::kLevelMax, options_.level_max));
+  record.state.found_at(std::min(command::kLevelMax, options_.level_max), options_.time_zone.zone);
   record.state.secret = make_secret();
   return snapshot_slot_->replace(encode_snapshot_record(record));
 }

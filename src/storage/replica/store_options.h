@@ -23,6 +23,7 @@
 #include "storage/replica/recovery/peers_recovery.h"
 #include "storage/replica/recovery/skipped_requests.h"
 #include "storage/replica/store.h"
+#include "storage/replica/time_zone_keeper.h"
 #include "storage/snapshot/observer.h"
 #include "storage/snapshot/options.h"
 #include "storage/sqlite/changes/change_capture.h"
@@ -35,6 +36,7 @@ struct Store::Options {
   std::string node_id;
   std::string raft_address;  // where other members reach this node
   sqlite::ConnectionSettings connection = {};
+  OwnTimeZone time_zone = {};
   Nanos write_timeout{0};  // as in Resources
   // How long the writes of a limited user may run; 0: no limit. Called from any thread.
   std::function<Nanos(std::string_view user)> time_limit_of;

@@ -90,6 +90,7 @@ void Store::Parts::on_members(const snapshot::AppliedState& applied) {
     log("store", "the cluster has level {}", applied.state.level);
   }
   if (readers_) readers_->set_level(applied.state.level);
+  follow_time_zone(applied.state.time_zone);
   view_.set_founding_level(applied.state.founding_level);
   view_.set_level(applied.state.level);
   view_.set_has_secret(has_secret);
@@ -102,6 +103,41 @@ void Store::Parts::on_members(const snapshot::AppliedState& applied) {
   if (options_.on_members)
     options_.on_members(applied.state.cluster_id, applied.state.secret, membership);
   tell_news();
+}
+
+void Store::Parts::follow_time_zone(const TimeZone& zone) {
+  if (zone == view_.time_zone()) return;
+  view_.set_time_zone(zone);
+  const OwnTimeZone& own = options_.time_zone;
+  if (readers_) readers_->set_time_zone(own.for_reads(zone));
+  if (!zone.has_offsets()) {
+    warn("store", "'localtime' fails until -time-zone is set: {}",
+         unknown_time_zone(zone.name()).text());
+  } else if (own.is_chosen && own.zone.name() != zone.name()) {
+    warn("store",
+         "the cluster has the time zone {}, but gets {} from -time-zone if this node leads",
+         zone.name(), own.zone.name());
+  } else if (!zone.is_utc() || !own.zone.is_utc()) {
+    log("store", "the cluster has the time zone {}", zone.name());
+  }
+}
+
+void Store::Parts::look_at_time_zone() {
+  const snapshot::AppliedState& now = machine_->now();
+  if (!options_.time_zone.is_chosen && now.state.time_zone.is_utc()) return;
+  if (view_.leads_on() && command::has_time_zone(now.state.level) && has_parts() &&
+      view_.is_ready(now.index))
+    time_zone_keeper_.look(now.state.time_zone);
+}
+
+void Store::Parts::propose_time_zone(const TimeZone& zone, std::function<void()> ended) {
+  view_.set_changes_time_zone(zone.name() != view_.time_zone().name());
+  // After a failure, the keeper tries again.
+  proposer_->put(command::TimeZoneChange{zone},
+                 on_done([this, ended = std::move(ended)](const Status& /*status*/) {
+                   view_.set_changes_time_zone(false);
+                   ended();
+                 }));
 }
 
 void Store::Parts::tell_news() {
@@ -134,6 +170,7 @@ void Store::Parts::on_look() {
   integrity_->repair();
   if (view_.is_leader()) replacer_->give_up_orphan(machine_->now().state.incoming);
   look_at_foreign_keys();
+  look_at_time_zone();
 }
 
 void Store::Parts::look_at_foreign_keys() {

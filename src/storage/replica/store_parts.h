@@ -50,6 +50,7 @@
 #include "storage/replica/store.h"
 #include "storage/replica/store_options.h"
 #include "storage/replica/store_report.h"
+#include "storage/replica/time_zone_keeper.h"
 #include "storage/replica/write.h"
 #include "storage/snapshot/database_files.h"
 #include "storage/snapshot/set_aside.h"
@@ -127,6 +128,11 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   std::uint64_t majority_free_bytes() override { return consensus_->majority_free_bytes(); }
   // Tells `inherited_pragma_` what the writer has. Runs on the apply thread.
   void look_at_foreign_keys();
+  // Passes the cluster's zone on to the reads, and logs it if it is news.
+  void follow_time_zone(const TimeZone& zone);
+  // Calls `time_zone_keeper_` if this node leads. Runs on the apply thread.
+  void look_at_time_zone();
+  void propose_time_zone(const TimeZone& zone, std::function<void()> ended);
   // Logs a change of leader, and this node's removal.
   void tell_news();
 
@@ -176,6 +182,8 @@ class Store::Parts final : private Applier::Listener, private Proposer::Log {
   std::optional<DataDirectory> directory_;
   std::optional<Database> database_;
   std::optional<InheritedPragma> inherited_pragma_;
+  TimeZoneKeeper time_zone_keeper_{options_.time_zone,
+                                   std::bind_front(&Parts::propose_time_zone, this), clock_};
   MaintenanceWork maintenance_work_{store_};
   std::unique_ptr<Maintenance> maintenance_;
 

@@ -53,6 +53,7 @@ enum RecordField : protozero::pbf_tag_type {
   kOrigin = 32,            // with the next, only if known, which takes cluster level 6
   kRestoredAt = 33,
   kFoundingLevel = 34,  // only if it is at least 9
+  kTimeZone = 35,       // only if set, which takes cluster level 9
 };
 enum MemberField : protozero::pbf_tag_type {
   kRaftId = 1,
@@ -229,6 +230,7 @@ Bytes encode_snapshot_record(const SnapshotRecord& record) {
   if (record.state.founding_level != 0) {
     writer.add_uint32(kFoundingLevel, record.state.founding_level);
   }
+  if (record.state.time_zone.is_set()) writer.add_bytes(kTimeZone, record.state.time_zone.encode());
   if (const Restored& restored = record.state.restored; !restored.origin.empty()) {
     writer.add_string(kOrigin, restored.origin);
     writer.add_uint64(kRestoredAt, restored.at.value());
@@ -344,6 +346,11 @@ std::optional<SnapshotRecord> decode_snapshot_record(BytesView bytes) {
       case varint(kFoundingLevel):
         record.state.founding_level = reader.get_uint32();
         return true;
+      case text(kTimeZone): {
+        const std::optional<TimeZone> zone = TimeZone::decode(protobuf::view_of(reader));
+        if (zone) record.state.time_zone = *zone;
+        return zone.has_value();
+      }
       case varint(kRestoredAt):
         record.state.restored.at = raft::Index(reader.get_uint64());
         return true;

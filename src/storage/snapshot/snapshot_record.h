@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/base/time_zone.h"
 #include "storage/command/command.h"
 #include "storage/command/level.h"
 #include "storage/dedup/client_sessions.h"
@@ -58,6 +59,8 @@ struct ReplicatedState {
   std::uint32_t level = command::kFirstLevel;
   // The level at which the cluster was founded; 0 if that was below 9.
   std::uint32_t founding_level = 0;
+  // Not set in a cluster from before level 9, until an operator chooses one.
+  TimeZone time_zone;
   std::string cluster_id;  // random, made when the cluster was founded
   std::string secret;      // random, for the inter-node port; empty before the second level
   // The cluster was founded to begin with a backup, and has not got it yet. Until a database
@@ -74,9 +77,10 @@ struct ReplicatedState {
   dedup::SessionPositions positions;
   dedup::OutcomeJournal::Extent journal;
 
-  // Sets the levels of a new cluster.
-  void found_at(std::uint32_t first_level) {
+  // Sets the levels and the time zone of a new cluster.
+  void found_at(std::uint32_t first_level, const TimeZone& zone) {
     level = first_level;
+    if (command::has_time_zone(first_level)) time_zone = zone;
     founding_level = first_level >= command::kNinthLevel ? first_level : 0;
   }
 

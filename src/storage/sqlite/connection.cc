@@ -15,7 +15,9 @@
 #include "storage/sqlite/amalgamation/rights.h"
 #include "storage/sqlite/changes/step_effect.h"
 #include "storage/sqlite/files/entry_vfs.h"
+#include "storage/sqlite/functions/utc_offset.h"
 #include "storage/sqlite/like_results.h"
+#include "storage/sqlite/local_time.h"
 #include "storage/sqlite/rights/access_check.h"
 #include "storage/sqlite/scoped_flag.h"
 #include "storage/sqlite/text/limited_change.h"
@@ -102,7 +104,10 @@ Result<std::unique_ptr<Connection>> Connection::open_reader(const std::string& p
   return connection;
 }
 
-Connection::Connection(Alarm& alarm) : alarm_(alarm) { alarm_.add(bell_); }
+Connection::Connection(Alarm& alarm) : alarm_(alarm) {
+  LocalTimeScope::install();
+  alarm_.add(bell_);
+}
 
 Connection::~Connection() {
   alarm_.remove(bell_);
@@ -143,6 +148,8 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
   if (Error error = execute(pragmas); !error.ok()) return error;
   // Before the extensions, because one of them may have real ones.
   if (const int code = add_user_functions(database_); code != SQLITE_OK) return error_of(code);
+  if (const int code = writer ? SQLITE_OK : add_utc_offset(database_); code != SQLITE_OK)
+    return error_of(code);
   // Before the server's own functions, so that no extension can replace these.
   if (Error error = load_extensions(database_, extensions); !error.ok()) return error;
   if (Error error = offer_added_functions(AddedFunctions::Set::kAll); !error.ok()) return error;
@@ -194,6 +201,13 @@ Error Connection::set_up(bool writer, bool foreign_keys, const Extensions& exten
 
 void Connection::enlarge_cache(std::uint64_t bytes) {
   rqlite_enlarge_cache(database_, static_cast<int>(bytes / 1024));
+}
+
+int Connection::take_cache_misses() {
+  int misses = 0;
+  int unused = 0;
+  sqlite3_db_status(database_, SQLITE_DBSTATUS_CACHE_MISS, &misses, &unused, /*resetFlg=*/1);
+  return misses;
 }
 
 Connection::DirtyPages Connection::dirty_pages() const {

@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "common/base/time_zone.h"
 #include "storage/sqlite/alarm_thread.h"
 #include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/changes/change_capture.h"
@@ -116,6 +117,8 @@ class Connection {
   // Sets the limit of the page cache to `bytes`, or to its usual size if that is more. No statement
   // can tell.
   void enlarge_cache(std::uint64_t bytes);
+  // How many pages it has read from the files since the last call.
+  int take_cache_misses();
   // The pages that the open transaction has changed and not written yet.
   struct DirtyPages {
     int count = 0;
@@ -136,6 +139,9 @@ class Connection {
   // The current state of the generator.
   [[nodiscard]] EntryRandom random() const { return random_; }
   void set_random(EntryRandom random) { random_ = random; }
+
+  // The zone of 'localtime' and 'utc'; at first UTC. Precondition: no statement is running.
+  void set_time_zone(const TimeZone& zone) { time_zone_ = zone; }
 
   // From now on `capture`, which must outlive the connection, collects the changed rows.
   void set_capture(ChangeCapture* capture);
@@ -297,7 +303,7 @@ class Connection {
 
   // Drops the frames among the WAL's last `frames` whose pages were written again, if there are
   // `obsolete_min` or more. No checkpoint may have seen them. New reads wait meanwhile. False: a
-  // transaction is open, here or elsewhere. After an error, nobody can read the database any more.
+  // transaction is open, here or elsewhere. After an error, no connection can read the database.
   Result<bool> compact_wal(std::uint32_t frames, std::uint32_t obsolete_min);
 
   // Any thread may call these two, on a connection that has read the database.
@@ -385,6 +391,7 @@ class Connection {
   AddedFunctions added_functions_;
   bool limits_rows_ = false;
   bool refuses_quoted_strings_ = false;
+  TimeZone time_zone_;
   EntryRandom random_;
   EntryRandom other_random_;  // see LocalScope
   Locality locality_ = Locality::kUnwatched;

@@ -6,6 +6,7 @@
 
 #include "storage/sqlite/amalgamation/additions.h"
 #include "storage/sqlite/connection.h"
+#include "storage/sqlite/local_time.h"
 #include "storage/sqlite/randomness.h"
 
 namespace rqlite::sqlite {
@@ -89,6 +90,7 @@ Statement::Step Statement::step(Error& error) {
   sqlite3_stmt* const outer = std::exchange(connection_->stepping_, statement_);
   const RandomnessScope randomness({connection_->vfs_ == nullptr ? nullptr : &connection_->random_,
                                     connection_->gives_extensions_new_bytes_});
+  LocalTimeScope local_time(connection_->time_zone_);
   ChangeCapture* const capture = connection_->capture_;
   ChangeCounts* const counts = connection_->counts_;
   if (capture != nullptr) capture->before_step(statement_);
@@ -126,6 +128,7 @@ Statement::Step Statement::step(Error& error) {
   if (counts != nullptr) counts->after_step(statement_, code != SQLITE_DONE);
   if (code == SQLITE_DONE) return Step::kDone;
   error = connection_->error_of(code);
+  if (local_time.has_failed() && error.fault == Fault::kStatement) error.text = local_time.error();
   connection_->meter_->explain(error);
   return Step::kError;
 }

@@ -169,19 +169,3 @@ def test_all_statements_of_request_see_same_time(client):
     client.must(f"INSERT INTO t VALUES({NOW})", wait, f"INSERT INTO t VALUES({NOW})",
                 f"INSERT INTO t SELECT {NOW}; INSERT INTO t SELECT {NOW}")
     assert client.value("SELECT count(DISTINCT at) FROM t") == 1
-
-
-def test_localtime_is_utc_in_any_time_zone(make_node, monkeypatch):
-    monkeypatch.setenv("TZ", "Asia/Kolkata")
-    node = make_node()
-    node.start()
-    sql = "SELECT datetime('now', 'localtime') = datetime('now'), time(0, 'unixepoch', 'localtime')"
-    for ask in (node.client.query, node.client.request):
-        for more in ([], ["PRAGMA user_version=0"]):
-            assert ask([sql, *more]).results[0]["values"] == [[1, "00:00:00"]]
-
-
-@pytest.mark.parametrize("zone, warns", [("EST5", True), ("GMT0BST", True), ("UTC", False)])
-def test_log_says_that_sql_ignores_the_time_zone(start_node, monkeypatch, zone, warns):
-    monkeypatch.setenv("TZ", zone)
-    assert ("SQL ignores TZ" in start_node().log()) == warns

@@ -92,6 +92,20 @@ TEST_F(ListingTest, StoresDetailsOnlyFromTheFifthLevelOn) {
   EXPECT_EQ(decode_writes(*take_block(rest), plain)->at(0).effects, effects);
 }
 
+TEST_F(ListingTest, EachEntryKeepsTheTimeZoneInWhichItRan) {
+  const TimeZone berlin = *TimeZone::named("Europe/Berlin");
+  const std::vector<TimeZone> zones{{}, berlin, berlin, TimeZone::without_offsets("EST5"), {}};
+  const std::vector<execution::RequestEffect> effects{{.has_run = true}};
+  WritesBlock block;
+  for (const TimeZone& zone : zones)
+    block.add({}, std::vector<BytesView>{"request"}, effects, zone);
+  const Bytes stored = *block.encode();
+  BytesView rest = stored;
+  Bytes plain;
+  const std::vector<Entry> entries = *decode_writes(*take_block(rest), plain);
+  EXPECT_TRUE(std::ranges::equal(entries, zones, {}, &Entry::time_zone));
+}
+
 TEST_F(ListingTest, CutsALongStatement) {
   write("INSERT INTO t(v) VALUES('" + std::string(100'000, 'x') + "')");
   const Write last = list().writes.at(0);

@@ -47,7 +47,8 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::u
   }
   // Under another client's name, it stores no row.
   builder.begin_statement(seq % 8 == 3 && command::has_current_user(level)
-                              ? fmt::format("INSERT INTO w(client, seq, r) SELECT ?, ?, random() "
+                              ? fmt::format("INSERT INTO w(client, seq, r) SELECT ?, ?, random() / "
+                                            "2 + unixepoch('now', 'localtime') "
                                             "WHERE current_user() IS {}",
                                             client % kClientsPerMember == 0 ? "'limited'" : "NULL")
                               : "INSERT INTO w(client, seq, r) VALUES(?, ?, random())");

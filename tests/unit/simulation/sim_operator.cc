@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "fakes/machine_fixture.h"
@@ -48,6 +49,7 @@ void SimOperator::act(Random& random) {
     leader->proposer().real().put(command::HistoryErasure(), ignored_outcome());
   }
   if (random.chance(0.005)) raise_level(*leader);
+  if (random.chance(0.02)) change_time_zone(random, *leader);
   switch_off_removed(*leader);
 }
 
@@ -64,6 +66,15 @@ void SimOperator::finish() {
 
 void SimOperator::load_backup(SimNode& leader) {
   if (leader.database().awaits_backup()) leader.load(database_to_load(world_), true);
+}
+
+void SimOperator::change_time_zone(Random& random, SimNode& leader) {
+  static const std::array kZones{*TimeZone::named("UTC"), *TimeZone::named("Europe/Berlin"),
+                                 *TimeZone::named("Asia/Kolkata")};
+  if (!command::has_time_zone(leader.database().view().level())) return;
+  const TimeZone& zone = kZones.at(random.below(kZones.size()));
+  world_.note(fmt::format("the time zone becomes {}", zone.name()));
+  leader.proposer().real().put(command::TimeZoneChange{zone}, ignored_outcome());
 }
 
 void SimOperator::raise_level(SimNode& leader) {

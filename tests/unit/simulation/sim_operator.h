@@ -34,6 +34,7 @@ class SimOperator {
  private:
   void load_backup(SimNode& leader);
   void raise_level(SimNode& leader);
+  void change_time_zone(Random& random, SimNode& leader);
   // Switches members off that were removed, as soon as a majority knows that they were.
   void switch_off_removed(SimNode& leader);
   // Counts the changes of roles that have taken effect.

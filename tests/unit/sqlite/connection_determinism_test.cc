@@ -22,7 +22,6 @@ TEST_F(DeterminismTest, TheClockShowsTheTimeOfTheEntry) {
 }
 
 TEST_F(DeterminismTest, LocalTimeIsUtcWhereverTheNodeLives) {
-  use_utc_as_localtime();
   setenv("TZ", "Asia/Kolkata", 1);
   tzset();
   EXPECT_EQ(apply("SELECT datetime('now', 'localtime'), datetime('now', 'utc')"),

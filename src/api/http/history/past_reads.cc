@@ -1,3 +1,5 @@
+#include "api/http/history/past_reads.h"
+
 #include <fmt/format.h>
 
 #include <functional>
@@ -5,7 +7,6 @@
 
 #include "api/http/admin/backup.h"
 #include "api/http/history/history_job.h"
-#include "api/http/history/past_reads.h"
 #include "api/http/sql/query.h"
 #include "services/history/awaiting.h"
 #include "storage/replica/database.h"
@@ -56,6 +57,7 @@ Status read_past_state(LocalNode& node, history::Service::Context& context,
   const auto opened = (*state)->open_reader(node.database().connection_settings());
   if (!opened.ok()) return opened.error();
   sqlite::Connection& connection = **opened;
+  connection.set_time_zone(node.database().time_zone_of_reads());
   history::Progress& progress = context.progress();
   const history::Progress::Interruptible ends(
       progress, [&connection] { connection.end("the job was cancelled"); });

@@ -57,6 +57,7 @@ Machine::Machine(execution::Writer& writer, snapshot::Snapshotter& snapshotter,
       last_command_(state.index.value()),
       last_write_(state.index.value()),
       last_change_(state.last_change.value()) {
+  writer_.set_time_zone(now_.state.time_zone);
   space_.note_extent(now_.state.session.growth);
   applied_.advance(now_.index);
 }
@@ -541,6 +542,7 @@ Status Machine::install(const snapshot::ReceivedSnapshot& received) {
     RETURN_IF_ERROR(options_.changes->skip(snapshotter_.last().index));
   const snapshot::SnapshotRecord& record = snapshotter_.last();
   now_ = {record.index, record.term, record.conf_state, record.state, record.last_change};
+  writer_.set_time_zone(now_.state.time_zone);
   last_change_ = record.last_change.value();
   if (options_.on_members) options_.on_members(now_);
   applied_.advance(now_.index);

@@ -50,8 +50,8 @@ namespace rqlite::replica {
 // everything is durable, and another release must take over.
 class Machine {
  public:
-  // Called when an entry or a snapshot changed the members or the cluster's level, or ended the
-  // wait for its backup, before the entry's writer is told.
+  // Called when an entry or a snapshot changed the members, the cluster's level or its time zone,
+  // or ended the wait for its backup, before the entry's writer is told.
   using OnMembers = std::function<void(const snapshot::AppliedState&)>;
   // Called right after the scrub step at `index` is applied.
   using OnScrubStep = std::function<void(raft::Index index, const command::ScrubStep&)>;
@@ -220,9 +220,9 @@ class Machine {
   [[nodiscard]] bool begins_round(const command::Command& command) const;
   // Begins a round with the first entry of todo_. It takes each further entry only when the one
   // before has run, because that may defer requests, or write too many pages. A database
-  // replacement, a piece of one, a level raise and an open entry are rounds of their own. Other
-  // rounds end before an entry that must begin one, and after a scrub step or a membership change,
-  // which affects the admission of later entries.
+  // replacement, a piece of one, a level raise, a new time zone and an open entry are rounds of
+  // their own. Other rounds end before an entry that must begin one, and after a scrub step or a
+  // membership change, which affects the admission of later entries.
   Status begin_round();
   // Moves the next entry from todo_ to the round, and admits it. nullopt: the round ends here. Only
   // the first entry of a round can have an error. If it is open and the last one, no round begins.

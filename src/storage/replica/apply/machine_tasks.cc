@@ -22,18 +22,20 @@ ForEachKind(Cases...) -> ForEachKind<Cases...>;
 }  // namespace
 
 Machine::TaskTraits Machine::traits_of(const command::Task& task) {
-  return std::visit(ForEachKind{
-                        [](std::monostate) { return TaskTraits(); },
-                        [](const command::Replacement&) {
-                          return TaskTraits{.begins_round = true, .may_write = true};
-                        },
-                        [](const command::Piece&) { return TaskTraits{.begins_round = true}; },
-                        [](const command::LevelRaise&) { return TaskTraits{.begins_round = true}; },
-                        [](const command::ScrubStep&) { return TaskTraits(); },
-                        [](command::HistoryErasure) { return TaskTraits(); },
-                        [](command::Keep) { return TaskTraits(); },
-                    },
-                    task);
+  return std::visit(
+      ForEachKind{
+          [](std::monostate) { return TaskTraits(); },
+          [](const command::Replacement&) {
+            return TaskTraits{.begins_round = true, .may_write = true};
+          },
+          [](const command::Piece&) { return TaskTraits{.begins_round = true}; },
+          [](const command::LevelRaise&) { return TaskTraits{.begins_round = true}; },
+          [](const command::ScrubStep&) { return TaskTraits(); },
+          [](command::HistoryErasure) { return TaskTraits(); },
+          [](const command::TimeZoneChange&) { return TaskTraits{.begins_round = true}; },
+          [](command::Keep) { return TaskTraits(); },
+      },
+      task);
 }
 
 Status Machine::change_files() {
@@ -49,6 +51,7 @@ Status Machine::change_files() {
           [this](const command::LevelRaise& raise) { return prepare_for_level(raise.level); },
           [](const command::ScrubStep&) { return Status(); },
           [](command::HistoryErasure) { return Status(); },
+          [](const command::TimeZoneChange&) { return Status(); },
           [](command::Keep) { return Status(); },
       },
       round_.task);
@@ -68,6 +71,11 @@ void Machine::finish_task() {
                    if (raise.level == command::kFourthLevel) {
                      outcomes_.members_changed(known_nodes(now_.state));
                    }
+                   if (options_.on_members) options_.on_members(now_);
+                 },
+                 [this](const command::TimeZoneChange& change) {
+                   now_.state.time_zone = change.zone;
+                   writer_.set_time_zone(change.zone);
                    if (options_.on_members) options_.on_members(now_);
                  },
                  [this](const command::ScrubStep& step) {

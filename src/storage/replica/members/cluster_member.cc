@@ -33,11 +33,11 @@ std::string ClusterMember::node_id() {
 
 void ClusterMember::found(const std::string& cluster_id,
                           const std::map<raft::RaftId, snapshot::Member>& members, bool begins,
-                          bool awaits_backup, std::uint32_t level) {
+                          bool awaits_backup, std::uint32_t level, const TimeZone& zone) {
   CHECK(members.contains(raft_id_));
   snapshot::SnapshotRecord record = bootstrap_record(cluster_id, members);
   // All nodes that can read an attempt with a backup support the second level.
-  record.state.found_at(awaits_backup ? std::max(level, command::kSecondLevel) : level);
+  record.state.found_at(awaits_backup ? std::max(level, command::kSecondLevel) : level, zone);
   record.state.awaits_backup = awaits_backup;
   // The message has no sender, and the node's current term: another node may have started an
   // election already, and have this node's vote.

@@ -56,11 +56,12 @@ class ClusterMember {
   // except for `begins`: that node starts an election immediately. `awaits_backup`: the cluster
   // begins with a backup. Preconditions: `members` contains this node, and all support `level`.
   void found(const std::string& cluster_id, const std::map<raft::RaftId, snapshot::Member>& members,
-             bool begins, bool awaits_backup, std::uint32_t level);
-  // Both as of the last applied entry. command/level.h explains the level.
+             bool begins, bool awaits_backup, std::uint32_t level, const TimeZone& zone = {});
+  // All as of the last applied entry. command/level.h explains the level.
   [[nodiscard]] Membership membership() { return parts_.view.membership(); }
   [[nodiscard]] std::uint32_t level() const { return parts_.view.level(); }
   [[nodiscard]] std::uint32_t founding_level() const { return parts_.view.founding_level(); }
+  [[nodiscard]] TimeZone time_zone() { return parts_.view.time_zone(); }
 
   // Whether this node believes that it leads. Does not lock.
   [[nodiscard]] bool is_leader() const { return parts_.view.is_leader(); }

@@ -73,6 +73,16 @@ snapshot::Restored ClusterView::restored() {
   return restored_;
 }
 
+void ClusterView::set_time_zone(const TimeZone& zone) {
+  MutexLock lock(mutex_);
+  time_zone_ = zone;
+}
+
+TimeZone ClusterView::time_zone() {
+  MutexLock lock(mutex_);
+  return time_zone_;
+}
+
 void ClusterView::explain_wait(std::string text) {
   MutexLock lock(mutex_);
   wait_explained_ = std::move(text);
@@ -158,7 +168,7 @@ std::optional<Leader> ClusterView::known_leader() const {
 }
 
 bool ClusterView::is_ready(raft::Index applied) {
-  if (joining_) return false;
+  if (joining_ || changes_time_zone_) return false;
   MutexLock lock(mutex_);
   return core_.leader != raft::RaftId() && applied >= ready_at_;
 }

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/base/time_zone.h"
 #include "storage/command/level.h"
 #include "storage/raft/core.h"
 #include "storage/raft/types.h"
@@ -60,6 +61,10 @@ class ClusterView {
   // As in snapshot::ReplicatedState.
   void set_founding_level(std::uint32_t level) { founding_level_ = level; }
   [[nodiscard]] std::uint32_t founding_level() const { return founding_level_; }
+  void set_time_zone(const TimeZone& zone) EXCLUDES(mutex_);
+  [[nodiscard]] TimeZone time_zone() EXCLUDES(mutex_);
+  // While this leader proposes another zone, it is not ready: a read would still use the old one.
+  void set_changes_time_zone(bool changes) { changes_time_zone_ = changes; }
   // Whether the cluster has a secret. Likewise.
   void set_has_secret(bool has_secret) { has_secret_ = has_secret; }
   [[nodiscard]] bool has_secret() const { return has_secret_; }
@@ -146,6 +151,7 @@ class ClusterView {
   std::atomic<std::uint32_t> level_{command::kFirstLevel};
   std::atomic<std::uint32_t> founding_level_{0};
   std::atomic<bool> has_secret_{false};
+  std::atomic<bool> changes_time_zone_{false};
 
   Mutex mutex_;
   raft::RaftId self_ GUARDED_BY(mutex_);
@@ -165,6 +171,7 @@ class ClusterView {
   std::uint64_t elections_ GUARDED_BY(mutex_) = 0;
   std::string wait_explained_ GUARDED_BY(mutex_);
   snapshot::Restored restored_ GUARDED_BY(mutex_);
+  TimeZone time_zone_ GUARDED_BY(mutex_);
   // What news() has already reported.
   raft::RaftId told_leader_ GUARDED_BY(mutex_);
   raft::Term told_term_ GUARDED_BY(mutex_);

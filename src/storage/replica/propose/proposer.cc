@@ -237,6 +237,10 @@ void Proposer::put(const command::ScrubStep& step, std::unique_ptr<WriteCallback
   gate_.pass(command::encode_command(step, make_header()), std::move(callback));
 }
 
+void Proposer::put(const command::TimeZoneChange& change, std::unique_ptr<WriteCallback> callback) {
+  gate_.pass(command::encode_command(change, make_header()), std::move(callback));
+}
+
 void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback) {
   if (!command::has_history(view_.level())) {
     return callback->failed({Code::kUnavailable, "history needs cluster level 4"});

@@ -80,6 +80,7 @@ class Proposer final : public Replacer::Log {
   void put(const command::LevelRaise& raise, std::unique_ptr<WriteCallback> callback);
   // A step of a scrub.
   void put(const command::ScrubStep& step, std::unique_ptr<WriteCallback> callback);
+  void put(const command::TimeZoneChange& change, std::unique_ptr<WriteCallback> callback);
   void put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback);
   // Waits for a long write, which the change would interrupt. See ClusterMember::change_members().
   std::function<bool()> change_members(raft::ChangeKind kind, raft::RaftId id, Bytes context,

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sqlite3.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -255,17 +254,6 @@ EntryVfs::Trouble EntryVfs::take_trouble() { return std::exchange(state_->troubl
 bool EntryVfs::has_failed_read() const { return state_->has_failed_read; }
 
 void EntryVfs::ignore_failed_reads(bool ignores) { state_->ignores_failed_reads = ignores; }
-
-void use_utc_as_localtime() {
-  // Meant for tests of SQLite, but exactly what is needed: 2 installs another localtime().
-  using Localtime = int (*)(const void*, void*);
-  const Localtime utc = [](const void* seconds, void* broken_down) {
-    return gmtime_r(static_cast<const time_t*>(seconds), static_cast<tm*>(broken_down)) == nullptr
-               ? 1
-               : 0;
-  };
-  sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, utc);
-}
 
 namespace {
 

@@ -79,9 +79,6 @@ class EntryVfs {
   std::unique_ptr<State> state_;
 };
 
-// Makes SQLite's 'localtime' mean UTC in this process: members may be in different time zones.
-void use_utc_as_localtime();
-
 // SQLite takes and releases file locks for each transaction of a WAL database, with two system
 // calls for a read and six for a write. They coordinate processes; between connections of one
 // process SQLite uses its own counters.
