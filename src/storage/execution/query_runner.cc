@@ -15,6 +15,7 @@
 #include "storage/execution/binder.h"
 #include "storage/execution/description.h"
 #include "storage/execution/first_rows.h"
+#include "storage/execution/read_cache.h"
 #include "storage/execution/request_rules.h"
 #include "storage/execution/slowest_statements.h"
 #include "storage/execution/statement_runner.h"
@@ -115,7 +116,13 @@ class QueryRunner::Watch {
     Nanos at_most = runner.time_max_;
     if (runner.deadline_ != TimePoint::max())
       at_most = std::min(at_most, runner.deadline_ - start_);
-    runner.connection_.watch([this] { return expired(); }, at_most);
+    if (!runner.bytes_max_) cache_.emplace(runner.connection_);
+    runner.connection_.watch(
+        [this] {
+          if (cache_) cache_->note_steps();
+          return expired();
+        },
+        at_most);
     runner.watch_ = this;
   }
   ~Watch() {
@@ -142,6 +149,7 @@ class QueryRunner::Watch {
   QueryRunner& runner_;
   const TimePoint start_ = runner_.clock_.now();
   int count_ = 0;
+  std::optional<ReadCache> cache_;  // only if the read may be large
   const sqlite::AllocationGuard guard_{
       [this](std::size_t bytes) { return runner_.may_allocate(bytes); }};
 };
