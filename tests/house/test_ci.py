@@ -20,7 +20,10 @@ def slow_tests_of(*files):
 
 @pytest.mark.parametrize("files, expected", [
     ([], ""),
-    (["README.md", "src/api/http/README.md", "tests/blackbox/api/test_http.py"], ""),
+    (["CONTRIBUTING.md", "src/api/http/README.md", "tests/blackbox/api/test_http.py"], ""),
+    (["clients/typescript/src/writer.ts", "tests/clients/own/conftest.py"], "own-clients"),
+    (["README.md", "docs/guides/clients.md"], "own-clients"),
+    (["src/storage/dedup/request_keys.cc"], "dedup own-clients server simulation"),
     (["src/tools/csv/reader.cc", "tests/unit/csv/reader_test.cc"], "csv"),
     (["src/rqlited/node.cc"], "rqlited server"),
     (["src/storage/raft/core/src/lib.rs"], "raft server simulation"),
