@@ -15,7 +15,7 @@ inline std::string with_level_hint(std::string error) {
   if (error.ends_with("no such function: current_user")) {
     error += " (it needs cluster level 7. " + std::string(kWhenLevelRises) + ")";
   } else if (error.ends_with("no such function: utc_offset")) {
-    error += " (only a request that reads, outside of a transaction, may call it)";
+    error += " (only a request that reads may call it, without a transaction or temporary tables)";
   }
   return error;
 }

@@ -204,6 +204,8 @@ void Store::Parts::open_readers() {
   readers_->set_foreign_keys(writer_foreign_keys_);
   readers_->set_level(view_.level());
   readers_->set_time_zone(options_.time_zone.for_reads(view_.time_zone()));
+  if (options_.time_zone.is_chosen && !command::has_time_zone(options_.level_max))
+    warn("store", "-time-zone has no effect while -cluster-level-max keeps the level below 9");
   scrub_reader_ = std::make_unique<execution::ScrubReader>(*readers_);
 }
 

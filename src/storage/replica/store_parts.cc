@@ -131,7 +131,8 @@ void Store::Parts::look_at_time_zone() {
 }
 
 void Store::Parts::propose_time_zone(const TimeZone& zone, std::function<void()> ended) {
-  view_.set_changes_time_zone(zone.name() != view_.time_zone().name());
+  const TimeZone old = view_.time_zone();
+  view_.set_changes_time_zone(zone.name() != old.name() || !old.has_offsets());
   // After a failure, the keeper tries again.
   proposer_->put(command::TimeZoneChange{zone},
                  on_done([this, ended = std::move(ended)](const Status& /*status*/) {

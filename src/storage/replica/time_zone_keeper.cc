@@ -24,8 +24,10 @@ void TimeZoneKeeper::look(const TimeZone& of_cluster) {
 }
 
 std::optional<TimeZone> TimeZoneKeeper::successor_of(const TimeZone& of_cluster) const {
-  if (own_.is_chosen && own_.zone.name() != of_cluster.name()) return own_.zone;
-  if (!of_cluster.is_set()) return std::nullopt;
+  const bool is_known = of_cluster.is_set() && of_cluster.has_offsets();
+  if (own_.is_chosen && (!is_known || own_.zone.name() != of_cluster.name())) return own_.zone;
+  // The name of an unknown zone may be an abbreviation. "EST" is also a zone, without summer time.
+  if (!is_known) return std::nullopt;
   const Result<TimeZone> found = find_(of_cluster.name());
   const bool is_newer =
       found.ok() && found->release() > of_cluster.release() && !found->has_same_offsets(of_cluster);

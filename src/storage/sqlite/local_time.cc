@@ -29,7 +29,8 @@ int LocalTimeScope::break_down(const void* unix_seconds, void* to) {
 std::string LocalTimeScope::error() const {
   return "local time unavailable: the cluster does not know the time zone " +
          json_string(zone_.name()) +
-         ". Start its nodes with a zone, as in -time-zone Europe/Berlin or -time-zone UTC";
+         ". Start its nodes with a zone, as in -time-zone Europe/Berlin or -time-zone UTC, which "
+         "takes effect from cluster level 9 on";
 }
 
 }  // namespace rqlite::sqlite

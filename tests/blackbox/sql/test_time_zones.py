@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -47,7 +48,8 @@ def test_a_new_node_computes_as_sqlite3_does_on_its_machine(make_node, zone):
     node = on_machine(make_node(), TZ=zone)
     node.start()
     node.client.must(f"CREATE TABLE stored AS {BOTH_WAYS}")
-    assert read_here(node, BOTH_WAYS) == read_here(node, "SELECT * FROM stored") == by_sqlite3(zone, BOTH_WAYS)
+    expected = by_sqlite3(zone, BOTH_WAYS)
+    assert read_here(node, BOTH_WAYS) == read_here(node, "SELECT * FROM stored") == expected
     assert node.client.status("store.time_zone") == zone
 
 
@@ -136,6 +138,8 @@ def test_a_held_level_has_no_zone(start_node):
     node = start_node("-cluster-level-max", "8", "-time-zone", "Europe/Berlin")
     node.client.must(TABLE, f"INSERT INTO t(v) VALUES({NEW_YEAR})")
     assert (node.client.value("SELECT v FROM t"), node.client.status("store.time_zone")) == (IN_UTC, "UTC")
+    assert "cluster level 9" in read_here(node, f"SELECT {NEW_YEAR}")
+    node.await_log("-time-zone has no effect")
 
 
 def test_an_unknown_zone_stops_the_start_or_fails_the_statement(make_node):
@@ -144,7 +148,15 @@ def test_an_unknown_zone_stops_the_start_or_fails_the_statement(make_node):
     node = on_machine(make_node(), TZ="Europe/Berln")
     node.start()
     assert '"Europe/Berln"' in read_here(node, f"SELECT {NEW_YEAR}")
-    assert '"Europe/Berln"' in node.client.execute([f"CREATE TABLE t AS SELECT {NEW_YEAR}"]).results[0]["error"]
+    [write] = node.client.execute([f"CREATE TABLE t AS SELECT {NEW_YEAR}"]).results
+    assert '"Europe/Berln"' in write["error"]
+
+
+def test_a_zone_file_without_a_name_is_not_taken_for_its_abbreviation(make_node, home):
+    node = on_machine(make_node(), TZ=shutil.copy("/usr/share/zoneinfo/America/New_York", home / "localtime"))
+    node.start()
+    node.client.must(TABLE)
+    assert "local time unavailable" in read_here(node, f"SELECT {NEW_YEAR}")
 
 
 def test_only_a_read_may_name_a_zone(client):

@@ -53,6 +53,13 @@ TEST_F(TimeZoneKeeperTest, AnExistingClusterNeverTakesTheZoneOfAMachine) {
   EXPECT_FALSE(look(zone("A", "2026a")).is_set());
 }
 
+TEST_F(TimeZoneKeeperTest, OnlyTheOperatorReplacesAnUnknownZone) {
+  start({});
+  EXPECT_FALSE(look(TimeZone::without_offsets("A")).is_set());
+  start({in_files_, true});
+  EXPECT_EQ(look(TimeZone::without_offsets("A")), in_files_);
+}
+
 TEST_F(TimeZoneKeeperTest, ProposesAChosenZoneUntilTheClusterHasIt) {
   start({in_files_, true});
   EXPECT_EQ(look(TimeZone()), in_files_);
