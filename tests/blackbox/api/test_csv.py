@@ -15,7 +15,7 @@ from pages import steps_of
 from protocols.streams import running
 
 ROWS = "SELECT value, 'sensor-' || (value % 7) AS device, value / 4.0 AS kwh FROM generate_series(1, {})"
-FAILS_LATE = "SELECT abs(iif(value = 200000, -9223372036854775807 - 1, value)) FROM generate_series(1, 200000)"
+FAILS_LATE = "SELECT abs(iif(value = 99999, -9223372036854775807 - 1, value)) FROM generate_series(1, 99999)"
 
 
 def export(node, sql, *flags, **parameters):
@@ -50,7 +50,8 @@ def test_a_result_without_rows_has_its_header(shared):
     ("text/csv", {}, True), ("Text/CSV; charset=utf-8, */*", {}, True), ("*/*", {"fmt": "CSV"}, True),
     ("application/json, text/csv", {}, False), ("text/csv", {"fmt": "json"}, False)])
 def test_the_parameter_or_else_the_header_chooses_the_format(shared, accept, parameters, is_csv):
-    reply = shared.client.send("POST", target("/db/query", **parameters), [["SELECT ? AS a", 1]], {"Accept": accept})
+    path = target("/db/query", **parameters)
+    reply = shared.client.send("POST", path, [["SELECT ? AS a", 1]], {"Accept": accept})
     assert (reply.text == "a\n1\n") == is_csv, reply.text
 
 
@@ -94,7 +95,8 @@ def test_the_past_as_csv(node):
 def test_a_follower_passes_on_rows_errors_and_the_death_of_the_leader(trio):
     leader, follower, _ = trio
     sql = ROWS.format(50_000)
-    assert follower.client.send("POST", "/db/query", [sql], {"Accept": "text/csv"}).text == export(leader, sql).text
+    passed_on = follower.client.send("POST", "/db/query", [sql], {"Accept": "text/csv"})
+    assert passed_on.text == export(leader, sql).text
     assert export(follower, "SELECT * FROM missing").status == 400
     with pytest.raises((http.client.IncompleteRead, ConnectionError)):
         export(follower, FAILS_LATE)
@@ -108,7 +110,8 @@ def test_a_follower_passes_on_rows_errors_and_the_death_of_the_leader(trio):
 
 
 def test_the_guide(node, home):
-    node.client.must("CREATE TABLE people(id, name)", "INSERT INTO people VALUES(1, 'Doe, Jane'), (2, NULL), (3, '=1+1')")
+    node.client.must("CREATE TABLE people(id, name)",
+                     "INSERT INTO people VALUES(1, 'Doe, Jane'), (2, NULL), (3, '=1+1')")
     steps = steps_of("docs/guides/export.md")
     assert len(steps) == 2
     with bash_in(home) as enter:

@@ -93,7 +93,7 @@ Status read_result_format(net::Request& request) {
     return {};
   }
   const std::string_view format = request.parameters.text("fmt", "");
-  if (is_one_of(format, {"csv", "json"})) return {};
+  if (is_one_of(format, {"csv", "json", ""})) return {};
   return invalid("fmt must be json or csv, not " + json_string(format));
 }
 
