@@ -29,6 +29,10 @@ void Console::write_error(std::string_view text) {
   write_line(text);
 }
 
+void Console::write_error_aside(std::string_view text) {
+  errors_.write(terminal::printable("ERR! " + std::string(trimmed(text)) + "\n"));
+}
+
 void Console::explain(std::string_view why) {
   if (is_terminal_ && !why.empty()) write_line(why);
 }

@@ -45,6 +45,8 @@ class Console {
   void write_line(std::string_view text) { write(std::string(text) + "\n"); }
   // Writes "ERR! " and `text` as a line.
   void write_error(std::string_view text);
+  // The same to standard error.
+  void write_error_aside(std::string_view text);
   // Explains an error whose text scripts know: writes a line, but only on a terminal.
   void explain(std::string_view why);
   // Writes a line that the author of a script must see too: without a terminal, to standard error.

@@ -77,6 +77,12 @@ void NodeClient::set_limit(curl::Request& request, Limit limit) const {
   if (limit == Limit::kStandstill) request.stall_timeout = options_.timeout;
 }
 
+std::string NodeClient::timeout_parameter() const {
+  constexpr std::chrono::milliseconds kNoLimit = std::chrono::years(1);
+  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(options_.timeout);
+  return fmt::format("timeout={}ms", (timeout.count() == 0 ? kNoLimit : timeout).count());
+}
+
 void NodeClient::set_credentials(curl::Request& request) const {
   request.login = options_.login;
   if (!options_.token.empty()) {

@@ -74,6 +74,8 @@ class NodeClient {
   [[nodiscard]] std::string url() const { return options_.scheme + "://" + host(); }
   // That of a path such as "status" on the current host.
   [[nodiscard]] std::string url_of(const std::string& path) const { return url_at(host(), path); }
+  // The parameter with which a follower waits as long for the leader as this client does.
+  [[nodiscard]] std::string timeout_parameter() const;
   [[nodiscard]] std::size_t host_count() const { return options_.hosts.size(); }
   // Makes the next host the current one.
   void skip_host() { current_ = (current_ + 1) % host_count(); }

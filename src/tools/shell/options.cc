@@ -40,7 +40,8 @@ constexpr std::array<Option, 16> kOptions{{
      "set basic auth credentials in form username:password. Other users of this machine can read "
      "it; the environment variable RQLITE_USER is safer"},
     {'v', "version", "", "display CLI version", &Options::wants_version},
-    {'t', "http-timeout", "30s", "request timeout, such as 90 or 1m30s; 0 for no limit"},
+    {'t', "http-timeout", "30s",
+     "how long a node may be silent, such as 90 or 1m30s; 0 for no limit"},
     {0, "command", "",
      "run a statement or a dot-command and exit, printing only results. Can be repeated"},
     {'e', "exit-on-error", "false",

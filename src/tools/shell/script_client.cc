@@ -270,7 +270,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
   const char* const url = is_transaction          ? "db/execute?transaction="
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
-  const auto send_to = [&](const char* path) {
+  const auto send_to = [&](const std::string& path) {
     return send_for_rows(
         request_to(path, statements), taker_for(statements),
         [this](curl::Request request) { return node_.send_statements(std::move(request)); });
@@ -278,9 +278,12 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
   Result<curl::Response> response = send_to(url);
   if (may_change_data(statements)) note_write(response);
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
-    Response read = results_in(send_to(is_transaction ? "db/query?transaction=" : "db/query"));
+    std::string query = is_transaction ? "db/query?transaction=" : "db/query";
+    add_to_query(query, node_.timeout_parameter());
+    Response read = results_in(send_to(query));
     const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
-    if (read.ok() && std::ranges::none_of(read->results, writes)) return read;
+    if (read.ok() ? std::ranges::none_of(read->results, writes) : !may_change_data(statements))
+      return read;
   }
   return results_in(std::move(response));
 }

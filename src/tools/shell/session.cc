@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "common/base/text.h"
@@ -15,7 +16,8 @@ namespace rqlite::shell {
 namespace {
 
 constexpr int kUnauthorized = 401;
-constexpr const char* kIncomplete = "the result is incomplete: ";
+// With a part of a result so often, the node sees a client that is slow, but has not stalled.
+constexpr std::chrono::seconds kWaitForReaderMax{2};
 constexpr std::uint64_t kExitStatusMax = 255;
 // How far the shell looks beyond a DROP TABLE.
 constexpr std::size_t kPeekedBytes = 64 << 10;
@@ -201,7 +203,8 @@ void Session::interrupt() {
 }
 
 void Session::on_error(const Status& error, const Place& place) {
-  console_.write_error((std::exchange(has_shown_rows_, false) ? kIncomplete : "") + error.text());
+  if (end_first_rows()) return report_incomplete_result(error.text(), place);
+  console_.write_error(error.text());
   locate(place, error.text());
   if (error.code() == Code::kUnknown) {
     console_.explain("The node may have received the request, and may still execute it.");
@@ -303,17 +306,31 @@ output::RowStream::OnRows Session::taker_of_rows() {
   if (!output::can_write_in_parts(settings_.style.mode) || console_.results_are_for_terminal())
     return nullptr;
   return [this](const output::SqlResult& rows) {
-    show(rows, {.is_first = !std::exchange(has_shown_rows_, true), .is_last = false});
-    const bool goes_on = console_.results().wants_more();
-    return goes_on ? Status() : Status(Code::kFailed, "the rows cannot be written");
+    const bool is_first = !first_rows_;
+    if (is_first) first_rows_.emplace(console_.results(), kWaitForReaderMax);
+    write_table(rows, settings_.style, *first_rows_, {.is_first = is_first, .is_last = false});
+    first_rows_->flush();
+    // Whoever flushes the results reports why.
+    return first_rows_->wants_more() ? Status() : Status(Code::kFailed, "the output has ended");
   };
 }
 
+bool Session::end_first_rows() {
+  const bool had_rows = first_rows_.has_value();
+  first_rows_.reset();
+  return had_rows;
+}
+
+void Session::report_incomplete_result(const std::string& why, const Place& place) {
+  // Among the rows, the error would pass for one of them.
+  if (console_.results().wants_more())
+    console_.write_error_aside("the result is incomplete: " + why);
+  fail(place);
+}
+
 void Session::on_result(const output::SqlResult& result, const Place& place) {
-  const bool is_first = !std::exchange(has_shown_rows_, false);
-  // Where the first rows have gone, an error might pass for one more row.
-  if (!is_first && !result.error.empty())
-    return on_error({Code::kFailed, kIncomplete + result.error}, place);
+  const bool is_first = !end_first_rows();
+  if (!is_first && !result.error.empty()) return report_incomplete_result(result.error, place);
   output::TextSink& out = console_.results();
   if (!result.error.empty()) {
     out.write("Error: " + result.error + "\n");

@@ -3,11 +3,13 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "common/curl/client.h"
 #include "tools/output/results.h"
+#include "tools/output/write_behind_sink.h"
 #include "tools/shell/console.h"
 #include "tools/shell/node_client.h"
 #include "tools/shell/script_client.h"
@@ -108,6 +110,9 @@ class Session final : private ScriptRunner::Listener {
   output::RowStream::OnRows taker_of_rows() override;
   void on_error(const Status& error, const Place& place) override;
   void on_rest_of_line_skipped(const Place& place) override;
+  // Writes out `first_rows_`. Returns whether there were any.
+  bool end_first_rows();
+  void report_incomplete_result(const std::string& why, const Place& place);
   void report(const Status& status) {
     if (!status.ok()) on_error(status, place_);
   }
@@ -121,8 +126,9 @@ class Session final : private ScriptRunner::Listener {
   ScriptRunner script_{node_, settings_, *this};
   Place place_;  // of what runs
   bool has_failed_ = false;
-  bool has_shown_rows_ = false;  // of the result that is arriving
-  std::uint64_t groups_ = 0;     // see Place
+  // Has the first rows of the result that is arriving, if there were any.
+  std::optional<output::WriteBehindSink> first_rows_;
+  std::uint64_t groups_ = 0;  // see Place
   int exit_status_ = 0;
   int files_open_ = 0;
   std::atomic<bool> is_interrupted_{false};

@@ -14,7 +14,7 @@ MANY = 30_000  # for several parts
 
 def begin(node, *arguments):
     return subprocess.Popen([RQLITE, "-p", str(node.port), *arguments], stdout=subprocess.PIPE,
-                            env=environment("/nonexistent"))
+                            stderr=subprocess.PIPE, env=environment("/nonexistent"))
 
 
 def test_json_in_several_parts_is_one_list(shared):
@@ -35,27 +35,23 @@ def test_an_endless_result_arrives_in_little_memory_and_ends_with_its_reader(sha
     assert peak_kib < 30 << 10
 
 
-def test_a_user_who_may_only_read_gets_rows_while_they_arrive(start_guarded):
-    node = start_guarded(user("analyst", "query"))
-    with begin(node, "-u", "analyst:pw", ".mode csv", ROWS.format(10**12)) as shell:
-        assert shell.stdout.readline() == b"value,text,half\n"
-        shell.kill()
-
-
 @pytest.mark.parametrize("mode", ["csv", "json"])
 def test_an_error_after_the_first_rows_fails_the_export_and_stays_out_of_the_file(shared, tmp_path, mode):
     sql = "SELECT abs(iif(value = 99999, -9223372036854775807 - 1, value)) FROM generate_series(1, 99999)"
     done = run("-p", shared.port, f".mode {mode}", f".once {tmp_path}/rows", sql)
-    assert (done.returncode, done.stdout) == (1, b"ERR! the result is incomplete: integer overflow\n")
+    assert (done.returncode, done.stderr) == (1, b"ERR! the result is incomplete: integer overflow\n")
     assert "overflow" not in (tmp_path / "rows").read_text()
 
 
-def test_a_node_that_dies_fails_the_export(node):
-    with begin(node, ".mode csv", ROWS.format(10**12)) as shell:
+@pytest.mark.parametrize("permission", ["all", "query"])
+def test_a_node_that_dies_fails_the_export(start_guarded, permission):
+    node = start_guarded(user("analyst", permission))
+    with begin(node, "-u", "analyst:pw", ".mode csv", ROWS.format(10**12)) as shell:
         assert shell.stdout.read(1 << 20)
         node.kill()
-        assert b"ERR! the result is incomplete: " in shell.stdout.read()[-500:]
-    assert shell.returncode == 1
+        rows, errors = shell.communicate()
+    assert shell.returncode == 1 and b"ERR!" not in rows
+    assert errors.startswith(b"ERR! the result is incomplete: ") and b"Unauthorized" not in errors
 
 
 def test_only_silence_times_out(shared):
