@@ -179,7 +179,12 @@ void SimApi::write(Bytes request, Done done) {
     if (response->result.is_refused) return done({Code::kUnavailable, response->result.error});
     const std::vector<command::StatementResult>& results = response->result.statements;
     const bool is_of_insert = results.size() == 1 && results[0].rows_affected == 1;
-    if (!is_of_insert) world.checker.fail("a client gets the answer of another write");
+    // An erasure drops some of the results that members keep for retries.
+    if (!is_of_insert && !(world.has_erased && response->result.has_lost_results())) {
+      world.checker.fail(fmt::format("a client gets {} results, and not that of its insert: {}{}",
+                                     results.size(), response->result.error,
+                                     results.empty() ? "" : results[0].error));
+    }
     done({});
   };
   // SimWaits decides what is too long.

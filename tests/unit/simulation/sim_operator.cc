@@ -46,6 +46,7 @@ void SimOperator::act(Random& random) {
   if (random.chance(0.1)) leader->scrub(100 + random.below(3000));
   if (random.chance(0.003)) {
     world_.note("history is erased");
+    world_.has_erased = true;
     leader->proposer().real().put(command::HistoryErasure(), ignored_outcome());
   }
   if (random.chance(0.005)) raise_level(*leader);

@@ -152,6 +152,7 @@ struct SimWorld {
   const bool captures_changes;  // not left to chance, so that a few histories are enough
   const bool changes_roles;     // often; likewise
   const bool has_transactions;
+  bool has_erased = false;  // whether the operator has asked for an erasure of history
   SimReceiver receiver;
   std::map<std::pair<raft::RaftId, std::uint64_t>, std::shared_ptr<const Content>> snapshots;
 };
