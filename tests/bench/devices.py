@@ -25,6 +25,7 @@ READS = 200
 def schema_of(view, name):
     """The example's schema under other names, so that both variants fit into one database."""
     renamed = SCHEMA.replace("my_readings", view).replace("reading", f"{view}_reading")
+    renamed = renamed.replace("drop_repeat", f"{view}_drop_repeat")
     return renamed.replace("current_user()", name)
 
 

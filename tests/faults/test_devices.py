@@ -23,7 +23,7 @@ from scrubs import NOTHING
 DEVICES = 200
 THREADS = 10
 ROOT = basic("root", "pw")
-INSERT = "INSERT INTO my_readings(time, celsius) VALUES(?, ?)"
+INSERT = "INSERT INTO my_readings(time, id, celsius) VALUES(?, 0, ?)"
 # The example's trigger drops repeats, which would hide a request that has run twice. This one fails instead.
 STRICT_SCHEMA = SCHEMA.replace("RAISE(IGNORE)", "RAISE(ABORT, 'repeated')")
 TIMEOUT = 120
@@ -67,7 +67,7 @@ class Devices:
         # All devices use the same keys. A row that ran twice would fail.
         headers = login(number) | {"Idempotency-Key": str(moment)}
         path, body = chance.choice([
-            ("/db/rows/my_readings?wait&timeout=5s", {"time": moment, "celsius": number}),
+            ("/db/rows/my_readings?wait&timeout=5s", {"time": moment, "id": 0, "celsius": number}),
             ("/db/execute?queue&wait&timeout=5s", [[INSERT, moment, number]]),
             ("/db/execute?timeout=5s", [[INSERT, moment, number]])])
         for _ in range(chance.choice([1, 1, 2])):

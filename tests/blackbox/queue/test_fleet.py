@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -50,29 +51,37 @@ def test_entry_for_a_leaked_token_repeats_the_rights_of_all_devices():
     assert entry | {"usernames": "sensor-*"} == ALL_DEVICES
 
 
-def test_migration_stores_what_the_key_of_the_earlier_recipe_has_refused(start_node, home):
-    device = {"username": "sensor-1", "password": "p", "perms": ["limited"], "tables": ALL_DEVICES["tables"]}
-    others = [{"username": "o", "password": "p", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}]
-    (home / "users.json").write_text(json.dumps([device, *others]))
-    node, owner = start_node("-auth", home / "users.json"), basic("o", "p")
-    node.client.send("POST", "/db/execute", [
-        "CREATE TABLE readings(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time))",
-        "CREATE VIEW own_view AS SELECT device, celsius FROM readings",
-        "CREATE VIEW my_readings AS SELECT time, celsius FROM readings WHERE device = current_user()",
-        "CREATE TRIGGER add_reading INSTEAD OF INSERT ON my_readings BEGIN "
-        "INSERT INTO readings VALUES (current_user(), new.time, new.celsius); END"], owner)
-    for celsius in 1, 1, 2:
-        reading = {"time": 0, "celsius": celsius}
-        node.client.send("POST", "/db/rows/my_readings?wait", reading, basic("sensor-1", "p"))
-    settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}", "RQLITE_USER": "o:p",
-                "RQLITE_HOST": f"http://{node.host}:{node.port}"}
-    subprocess.run(["bash", "-ec", *blocks("Migrate the recipe of 0.7.0")], cwd=EXAMPLE, check=True,
-                   env=os.environ | settings)
-    reply = node.client.send("POST", "/db/query", ["SELECT * FROM own_view ORDER BY celsius"], owner)
-    assert reply.json["results"][0]["values"] == [["sensor-1", 1], ["sensor-1", 2]]
+EARLIER_SCHEMAS = {"0.7.0": """
+CREATE TABLE readings(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time));
+""", "0.8.0": """
+CREATE TABLE readings(seq INTEGER PRIMARY KEY AUTOINCREMENT, at INTEGER NOT NULL DEFAULT (unixepoch()),
+                      device TEXT NOT NULL, time INTEGER, id, celsius REAL);
+CREATE INDEX readings_at ON readings(at);
+CREATE INDEX readings_device ON readings(device, time, id, celsius);
+"""}
 
 
-# The trigger, as the example has it and after each migration of the guide.
+@pytest.mark.parametrize("release", EARLIER_SCHEMAS)
+def test_upgrade_keeps_the_rows_of_an_earlier_table(node, release):
+    past = int(time.time()) - 7200
+    old = [(past, 1), (past + 1.5, "nan"), (0, 2), ("2026-01-01", 3), (past * 1000, 1e300)]
+    insert = "INSERT INTO readings(device, time, celsius) VALUES('a', ?, ?)"
+    node.client.must(EARLIER_SCHEMAS[release], "CREATE VIEW my_readings AS SELECT time FROM readings",
+                     "CREATE VIEW own_view AS SELECT time, celsius FROM readings",
+                     *([insert, *row] for row in old))
+    settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}",
+                "RQLITE_HOST": f"http://{node.address}"}
+    [replace_table], [add_columns] = map(blocks, ["Upgrade an earlier table", "Migrate the recipe of 0.7.0"])
+    subprocess.run(["bash", "-ec", add_columns * (release == "0.7.0") + replace_table], cwd=EXAMPLE,
+                   check=True, env=os.environ | settings)
+    node.client.must("INSERT INTO readings(device, celsius) VALUES('a', 4)")
+    assert node.client.rows("SELECT seq, time, celsius, measured = at FROM readings ORDER BY seq") == [
+        [1, past, 1, 0], [2, past + 1, None, 0], [3, 0, 2, 1], [4, None, 3, 1], [5, past * 1000, None, 1],
+        [6, None, 4, 1]]
+    assert node.client.value("SELECT count(*) FROM own_view") == 6
+
+
+# The triggers, as the example has them and after each migration of the guide.
 
 class Table:
     def __init__(self, change):
@@ -105,18 +114,18 @@ def table(request):
     made.database.close()
 
 
-def test_trigger_drops_only_exact_repeats(table):
-    readings = [{"time": None}] + [{column: value} for column in table.columns if column != "temp"
-                                   for value in (0, 1.5, "12", "n/a")]
+def test_trigger_drops_a_repeat_only_if_it_has_an_id(table):
+    with_id = [{"time": second, "id": name, "celsius": 1} for second in (None, 0, 1) for name in (0, "0")]
+    without_id = [{"time": second, "celsius": 1} for second in (None, 0)]
     for table.user in "sensor-1", "sensor-2":
-        for each in 2 * readings:
+        for each in 2 * (with_id + without_id):
             table.insert(each)
-    assert table.count() == 2 * len(readings)
+    assert table.count() == 2 * (len(with_id) + 2 * len(without_id))
 
 
 def test_misspelt_reading_is_a_repeat_of_itself_and_of_the_corrected_one():
     table = Table(ACCEPT_TEMP)
-    for each in {"temp": 1}, {"temp": 1}, {"celsius": 1}, {"temp": 2}:
+    for each in {"id": 1, "temp": 1}, {"id": 1, "temp": 1}, {"id": 1, "celsius": 1}, {"id": 2, "temp": 2}:
         table.insert(each)
     assert table.database.execute("SELECT celsius FROM readings ORDER BY 1").fetchall() == [(1,), (2,)]
 
@@ -129,3 +138,19 @@ def test_check_for_repeats_does_not_slow_down_if_only_one_column_changes(table):
         for value in range(2, 500):
             table.insert({column: value})
         assert table.steps_of({column: 500}) < 2 * first, column
+
+
+@pytest.mark.parametrize("reading", [{"celsius": "nan"}, {"celsius": "1e999"}, {"celsius": -1e300},
+                                     {"time": "2026-01-01T00:00:00Z"}], ids=str)
+def test_table_refuses_a_value_that_would_spoil_reports(table, reading):
+    with pytest.raises(sqlite3.IntegrityError):
+        table.insert(reading)
+
+
+def test_measured_is_the_time_of_arrival_unless_the_devices_time_is_credible(table):
+    now, day = int(time.time()), 86400
+    for second in now - 29 * day, None, now + 3000, now + 4000, now * 1000, now - 31 * day, 0:
+        table.insert({"time": second})
+    credible, *others = table.database.execute("SELECT measured, at, bad_clock FROM readings ORDER BY seq")
+    assert (credible[0], credible[2]) == (now - 29 * day, 0)
+    assert [(measured - at, flag) for measured, at, flag in others] == [(0, None), (0, 0), *[(0, 1)] * 4]

@@ -52,6 +52,12 @@ def test_every_read_shows_only_own_rows(node):
     assert "values" not in post(node, ROOT, "/db/query", [READ]).results[0]
 
 
+def test_device_finds_its_last_hour_by_the_index(node):
+    plan = "EXPLAIN QUERY PLAN SELECT avg(celsius) FROM my_readings WHERE time > unixepoch() - 3600"
+    [[*_, step]] = post(node, ANN, "/db/query", [plan]).results[0]["values"]
+    assert step.endswith("(device=? AND time>?)")
+
+
 def test_equal_live_queries_of_two_devices_differ(node):
     count = "SELECT total(celsius) FROM my_readings"
     with Events(node.address, count, headers=ANN) as ann, Events(node.address, count, headers=BOB) as bob:
