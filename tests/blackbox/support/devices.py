@@ -1,4 +1,4 @@
-"""The files of examples/fleet, and the text of their guide."""
+"""The files of examples/fleet, and the text of their guides."""
 
 import importlib.util
 import json
@@ -9,7 +9,9 @@ from node import ROOT
 
 EXAMPLE = ROOT / "examples/fleet"
 GUIDE = (ROOT / "docs/guides/fleet.md").read_text()
+READINGS_GUIDE = (ROOT / "docs/guides/readings.md").read_text()
 SCHEMA = (EXAMPLE / "schema.sql").read_text()
+ROLLUPS = (EXAMPLE / "rollups.sql").read_text()
 [ALL_DEVICES] = [each for each in json.loads((EXAMPLE / "users.json").read_text()) if "usernames" in each]
 READ = "SELECT time, celsius FROM my_readings ORDER BY time"
 
@@ -25,9 +27,9 @@ def device(name):
     return rights | {"username": name, "password": "pw"}
 
 
-def blocks(heading):
+def blocks(heading, guide=GUIDE):
     """The blocks of code between this heading of the guide and the next one."""
-    section = re.split(r"^#+ ", re.split(rf"^#+ {re.escape(heading)}\n", GUIDE, flags=re.M)[1], flags=re.M)[0]
+    section = re.split(r"^#+ ", re.split(rf"^#+ {re.escape(heading)}\n", guide, flags=re.M)[1], flags=re.M)[0]
     return re.findall(r"^```\w+\n(.*?)^```", section, re.M | re.S)
 
 

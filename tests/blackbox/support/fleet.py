@@ -5,18 +5,19 @@ import json
 import random
 import shutil
 import threading
+import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 
 from clock import Clock
-from devices import EXAMPLE, blocks, sender
+from devices import EXAMPLE, READINGS_GUIDE, blocks, sender
 from guards import basic
 from guides import bash_in
 from members import CALM, Member, Nodes
 from node import eventually
+from rollups import DAY, Ledger
 
-DAY = 86400
 TIMEOUT = 120
 COLUMNS = ("time", "celsius", "humidity")
 
@@ -49,7 +50,7 @@ class Device:
         self.token, self.buffer = (fleet.home / "devices" / (name + end) for end in (".token", ".buffer"))
         self.measured = {}  # for each day, the rows that the table must have
         self.failures = []
-        self.time = 1767225600
+        self.time = fleet.now()
         self.renew_token()
 
     def renew_token(self):
@@ -57,7 +58,9 @@ class Device:
         (self.fleet.folder / self.token.name).replace(self.token)
 
     def measure(self, count=1, column="celsius"):
-        """Readings of a sensor that sometimes fails, and often has the same value twice in a second."""
+        """Readings of a sensor that sometimes fails, and often has the same value twice in a second.
+        They may be late, and its clock may be a little ahead, or far off."""
+        self.time = self.fleet.now() + self.chance.choice([0, 0, -7200, -7200, -5 * DAY, -400 * DAY, 9 * DAY])
         readings = []
         for _ in range(count):
             self.time += self.chance.choice([0, 1, 60])
@@ -97,6 +100,7 @@ class Fleet:
         self.today = 0
         self.days_kept = 30
         self.devices = {}
+        self.ledger = Ledger()
         shutil.copytree(EXAMPLE, self.folder)
         (home / "devices").mkdir()
         self.clock = cleanup.enter_context(closing(Clock(home / "clock")))
@@ -117,7 +121,7 @@ class Fleet:
             cleanup.callback(node.kill)
             node.start()
             eventually(lambda: self.status(node, "history.recording") is True, TIMEOUT)
-        self.enter(create_schema)
+        self.enter(create_schema + blocks("Add the rollups", READINGS_GUIDE)[0])
 
     def device(self, number):
         if number not in self.devices:
@@ -171,9 +175,13 @@ class Fleet:
 
     # Time.
 
+    def now(self):
+        return int(time.time() + self.clock.seconds)
+
     def pass_days(self, days):
         """It adds some minutes, so that no row is within seconds of expiring."""
         self.drain()
+        self.ledger.note_new_rows(self.rows)
         self.clock.jump(days * DAY + 600)
         self.today += days
         self.forget_expired()
@@ -214,8 +222,10 @@ class Fleet:
     # The check.
 
     def check(self, nodes=None):
-        """The stored rows are the measured ones that have not expired, and there are no dead letters."""
+        """The stored rows are the measured ones that have not expired, and there are no dead letters.
+        The rollups sum all rows that were ever stored."""
         assert not self.letters()
+        self.ledger.note_new_rows(self.rows)
         overdue = f"SELECT 1 FROM readings WHERE at < unixepoch() - {self.days_kept * DAY} LIMIT 1"
         eventually(lambda: not self.rows(overdue), TIMEOUT)
         # A follower may have answered that, and applied the job's write before the leader has.
@@ -233,3 +243,4 @@ class Fleet:
             stored = Counter(map(tuple, self.rows(everything, node, "none")))
             missing, surplus = list((measured - stored).elements()), list((stored - measured).elements())
             assert (len(missing), len(surplus)) == (0, 0), f"day {self.today}: {missing[:3]}, {surplus[:3]}"
+            self.ledger.check(lambda sql: self.rows(sql, node, "none"))

@@ -1,14 +1,15 @@
-"""What happens to a fleet in a year. Each event follows a section of docs/guides/fleet.md."""
+"""What happens to a fleet in a year. Each event follows a section of the example's guides."""
 
 import json
 import re
 import time
 from contextlib import closing
 
-from devices import blocks
+from devices import READINGS_GUIDE, blocks
 from fakes.lossy_proxy import LossyProxy
 from fleet import TIMEOUT
 from node import eventually
+from rollups import DAY
 
 # So that one device fills the dead letters quickly.
 FEW_LETTERS = ("-write-queue-failed-bytes", "200000")
@@ -135,6 +136,17 @@ def key_is_rotated(fleet):
     assert forgotten.try_to_send()
 
 
+def old_readings_are_imported(fleet):
+    device = fleet.device(26)
+    old = [{"time": fleet.now() - age, "celsius": age % 7} for age in range(730 * DAY, 0, -2 * DAY - 3601)]
+    lines = "".join(f"{device.name},{each['time']},{each['celsius']}\n" for each in old)
+    (fleet.folder / "old.csv").write_text(f"device,time,celsius\n{lines}")
+    device.expect(old)
+    fleet.ledger.imported.add(device.name)
+    with fleet.traffic(bystanders(fleet)):
+        fleet.enter(blocks("Import old readings", READINGS_GUIDE)[1])
+
+
 def leader_is_killed(fleet):
     device, leader = fleet.device(25), fleet.leader()
     with fleet.traffic(bystanders(fleet), may_fail=True) as await_round:
@@ -149,4 +161,4 @@ def leader_is_killed(fleet):
 
 # The wrong column comes before the new one, because its recipe fits only the example's table.
 EVENTS = [responses_get_lost, clock_restarts, device_sends_a_wrong_column, firmware_adds_a_column,
-          device_is_retired, token_leaks, key_is_rotated, leader_is_killed]
+          old_readings_are_imported, device_is_retired, token_leaks, key_is_rotated, leader_is_killed]
