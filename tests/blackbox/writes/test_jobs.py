@@ -1,4 +1,4 @@
-"""Scheduled SQL, with the recipes of docs/guides/jobs.md as they stand there.
+"""Scheduled SQL, with the recipe of docs/guides/jobs.md as it stands there.
 
 JOBS_SECONDS=600 runs the tests of a database that stops growing for that long.
 RQLITE_AT_SCALE=1 deletes a million rows."""
@@ -16,10 +16,18 @@ from disk import MEBI, Ballast, mount_small, unmount
 from node import ROOT, eventually
 
 GUIDE = (ROOT / "docs/guides/jobs.md").read_text()
-SCHEMA = "".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines()
-EXPIRE, ROLLUP = ({**json.loads(text)[0], "every": "1s"}
-                  for text in re.findall(r"```json\n(.*?)```", GUIDE, re.S))
-[AFTER_ROLLUP] = re.findall(r"`(AND [^`]+)`", GUIDE)
+[EXPIRE] = ({**json.loads(text)[0], "every": "1s"} for text in re.findall(r"```json\n(.*?)```", GUIDE, re.S))
+# A second job, whose sums show a run that was lost or repeated. It continues from the last `seq`.
+ROLLUP = {"name": "rollup", "every": "1s", "repeat": True, "sql": """
+    INSERT INTO minutes SELECT CAST(at / 60 AS INTEGER) * 60, count(*), total(value), max(seq)
+    FROM (SELECT * FROM readings WHERE seq > (SELECT coalesce(max(last_seq), 0) FROM minutes)
+          ORDER BY seq LIMIT 5000)
+    GROUP BY 1 ON CONFLICT DO UPDATE
+    SET count = count + excluded.count, total = total + excluded.total, last_seq = excluded.last_seq"""}
+AFTER_ROLLUP = "AND +seq <= (SELECT max(last_seq) FROM minutes)"
+SCHEMA = [*"".join(re.findall(r"```sql\n(.*?)```", GUIDE, re.S)).splitlines(),
+          "CREATE TABLE minutes(at INTEGER PRIMARY KEY, count, total, last_seq INTEGER)",
+          "CREATE INDEX minutes_last_seq ON minutes(last_seq)"]
 LIMIT = int(re.search(r"LIMIT (\d+)", EXPIRE["sql"])[1])
 PAGES_OF_A_RUN = int(re.search(r"at or below ([\d,]+)", GUIDE)[1].replace(",", ""))
 SECONDS = int(os.environ.get("JOBS_SECONDS", 20))
@@ -49,7 +57,7 @@ def expiry_after_rollup(age="-30 days"):
     return {**EXPIRE, "sql": EXPIRE["sql"].replace("LIMIT", f"{AFTER_ROLLUP} LIMIT").replace("-30 days", age)}
 
 
-def test_recipes_expire_and_sum_rows(start_node, jobs):
+def test_two_jobs_expire_and_sum_rows(start_node, jobs):
     node = start_node(*jobs(expiry_after_rollup(), ROLLUP, encoding="utf-8-sig"))
     node.client.must(*SCHEMA, OLD_ROWS.format(11_000),
                      "INSERT INTO readings VALUES(NULL, unixepoch() + 0.5, 5)")
