@@ -118,14 +118,15 @@ def test_each_reading_is_counted_once_across_a_kill(start):
     eventually(lambda: is_true(f"""SELECT count(*) = 200 * ({after} - min(time) + 1) FROM readings
                                    WHERE time <= {after}"""), within=120)
 
-    # A reading that arrives expired outlasts a run of the job until the rollup has counted it.
-    _, expire = json.loads((ROOT / "examples/dashboard/jobs.json").read_text())
+    # A reading that arrives expired is counted, although the job deletes it at once.
+    [expire] = json.loads((ROOT / "examples/dashboard/jobs.json").read_text())
     late = "INSERT OR IGNORE INTO readings(time, sensor, celsius) VALUES(60, 0, 20)"
     eventually(lambda: post("/db/execute?transaction", [late, expire["sql"]]), within=60)
     eventually(lambda: is_true("SELECT min(time) > 60 FROM readings"), within=60)
     assert eventually(lambda: post("/db/query", ["SELECT count FROM minutes WHERE time = 60"]))[0]["values"]
-    eventually(lambda: is_true("""SELECT (SELECT total(count) FROM minutes WHERE time > 60) = count(*)
-                                  FROM readings WHERE id <= (SELECT max(last_id) FROM minutes)"""))
+    assert eventually(lambda: post("/db/query", [
+        "SELECT (SELECT total(count) FROM minutes WHERE time > 60) - count(*) FROM readings"
+    ]))[0]["values"] == [[0]]
 
 
 def test_other_pages_cannot_kill_and_sigterm_stops_the_nodes(start, home):
