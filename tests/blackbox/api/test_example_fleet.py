@@ -57,6 +57,7 @@ def test_guides_query_shows_all_devices_and_a_killed_node_returns(start, enter, 
     assert enter("echo $RQLITE_HOST\n") == f"http://{HOST}:{ports[0]}\n"
     eventually(lambda: devices_with_rows(enter) == DEVICES, within=120, every=0.5)
     eventually(lambda: "sensor-30" in output_of(enter, "rqlite 'SELECT * FROM latest'\n"), within=120)
+    assert "--token" in enter("./sender.py --help\n")
     killed = min(nodes_of(example))
     os.kill(int(killed), signal.SIGKILL)
     eventually(lambda: len(nodes_of(example) - {killed}) == 3, within=60)
