@@ -11,7 +11,7 @@ CREATE TABLE hours(
 ) WITHOUT ROWID;
 
 CREATE TABLE days(
-  day TEXT,                        -- such as 2027-01-31
+  day TEXT,                        -- such as 2027-01-31, in the cluster's time zone
   device TEXT,
   n INTEGER, total REAL, low REAL, high REAL,
   measured INTEGER, celsius REAL,  -- the day's last reading

@@ -6,7 +6,8 @@ import re
 import shutil
 import time
 from contextlib import closing
-from datetime import UTC, datetime
+from datetime import datetime
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -17,8 +18,10 @@ from guides import bash_in
 from node import eventually
 from rollups import DAY, Ledger
 
-ZONE = UTC
-NOW = int(datetime(2026, 11, 15, 0, 40, tzinfo=ZONE).timestamp())
+# Its days begin in the middle of an hour of UTC, and the month of the bill has a day of 23 hours.
+ZONE = ZoneInfo("Australia/Adelaide")
+SHARED_FLAGS = ("-time-zone", ZONE.key)
+NOW = int(datetime(2026, 11, 15, 0, 10, tzinfo=ZONE).timestamp())
 # By their comments, and with a clock that stands at NOW.
 REPORTS = {name: sql.replace("unixepoch()", str(NOW)).replace("'now'", f"{NOW}, 'unixepoch'")
            for name, sql in re.findall(r"^-- ([^\n]+)\n(.*?);$", READINGS_GUIDE, re.M | re.S)}
@@ -38,6 +41,11 @@ def section(heading):
     return blocks(heading, READINGS_GUIDE)
 
 
+@pytest.fixture
+def node(start_node):
+    return start_node(*SHARED_FLAGS)
+
+
 @pytest.fixture(scope="module")
 def filled(shared):
     """The ledger of the shared node, whose raw rows are gone."""
@@ -53,7 +61,16 @@ def terminal(tmp_path):
     """Returns a function that enters commands for a node, in a directory with the example's rollups."""
     shutil.copy(EXAMPLE / "rollups.sql", tmp_path)
     with bash_in(tmp_path) as enter:
-        yield lambda node, commands: enter(f"export RQLITE_HOST=http://{node.address}\n{commands}")
+        yield lambda node, commands: enter(
+            f"export RQLITE_HOST=http://{node.address} RQLITE_USER=any:body\n{commands}")
+
+
+def october(ledger, zone, only=None):
+    def key_of(second, name):
+        day = f"{datetime.fromtimestamp(second, zone):%F}"
+        return only in (None, name) and day.startswith("2026-10") and (name, day)
+
+    return [row[:4] for row in ledger.grouped(key_of)]
 
 
 def expected_reports(ledger):
@@ -72,7 +89,6 @@ def expected_reports(ledger):
     def month(second, _):
         return local(second) >= "2025-12" and (local(second, "%Y-%m"),)
 
-    bill = ledger.grouped(lambda second, name: "2026-10" in local(second) and (name, local(second, "%F")))
     return {
         "The latest value of each device": [[name, local(at), value] for name, at, value in ledger.latest()],
         "Devices without a value for an hour": [["sensor-3", local(NOW - 18000)]],
@@ -86,7 +102,8 @@ def expected_reports(ledger):
         "All devices, a year by months": averages(month),
         "Each device, a month": averages(lambda second, name: day(second, name) and (name,)),
         "Devices with a wrong clock": [["sensor-4", 3]],
-        "A month's bill": [row[:4] for row in bill]}
+        "A month's bill": october(ledger, ZONE),
+        "A month's bill in another zone": october(ledger, ZoneInfo("Asia/Tokyo"), "sensor-17")}
 
 
 def test_each_report_equals_the_same_sum_over_all_rows_ever_stored(shared, filled):
@@ -106,12 +123,18 @@ def test_no_report_reads_a_whole_table_that_grows(shared, filled):
 
 
 def test_bill_is_written_as_csv(shared, filled, terminal, tmp_path):
-    _, with_the_shell = section("A month's bill")
+    _, with_curl = section("A month's bill")
     (tmp_path / "bill.sql").write_text(f"-- A month's bill\n{REPORTS["A month's bill"]};\n")
-    terminal(shared, with_the_shell)
+    terminal(shared, with_curl)
     header, *rows = csv.reader((tmp_path / "bill.csv").read_text().splitlines())
     assert header == ["device", "day", "readings", "total"]
-    assert [[*row[:2], *map(float, row[2:])] for row in rows] == expected_reports(filled)["A month's bill"]
+    assert [[*row[:2], *map(float, row[2:])] for row in rows] == october(filled, ZONE)
+
+
+def test_half_hours_give_the_bill_in_a_zone_with_half_hours(node, filled):
+    node.client.must(SCHEMA, ROLLUPS.replace("3600", "1800"), FILL)
+    bill = REPORTS["A month's bill in another zone"].replace("3600", "1800").replace("Tokyo", "Kolkata")
+    assert node.client.rows(bill) == october(filled, ZoneInfo("Asia/Kolkata"), "sensor-17")
 
 
 def test_rollups_are_added_to_a_table_that_has_rows(node, terminal):

@@ -9,6 +9,7 @@ import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from zoneinfo import ZoneInfo
 
 from clock import Clock
 from devices import EXAMPLE, READINGS_GUIDE, blocks, sender
@@ -19,6 +20,7 @@ from node import eventually
 from rollups import DAY, Ledger
 
 TIMEOUT = 120
+ZONE = ZoneInfo("Europe/Berlin")
 COLUMNS = ("time", "celsius", "humidity")
 
 
@@ -100,12 +102,12 @@ class Fleet:
         self.today = 0
         self.days_kept = 30
         self.devices = {}
-        self.ledger = Ledger()
+        self.ledger = Ledger(ZONE)
         shutil.copytree(EXAMPLE, self.folder)
         (home / "devices").mkdir()
         self.clock = cleanup.enter_context(closing(Clock(home / "clock")))
         self.enter = cleanup.enter_context(bash_in(self.folder))
-        flags = ("-config", "rqlited.conf", *CALM, *flags)
+        flags = ("-config", "rqlited.conf", "-time-zone", ZONE.key, *CALM, *flags)
         self.nodes = Nodes(Member(home / f"node{name}", "-node-id", name, *flags) for name in "123")
         create_credentials, create_schema = blocks("Set up the cluster")
         self.enter(f"export {' '.join(self.clock.prefix()[1:])} RQLITE_HOST=http://{self.nodes[0].address}\n")

@@ -1,7 +1,7 @@
 """What the rollups of examples/fleet must hold, computed without SQL."""
 
 from collections import defaultdict
-from datetime import UTC, datetime
+from datetime import datetime
 
 DAY = 86400
 
@@ -13,7 +13,7 @@ def sums(values):
 class Ledger:
     """Remembers each stored reading, also after it has expired. The sums of its values must be exact."""
 
-    def __init__(self, zone=UTC):
+    def __init__(self, zone):
         self.zone = zone
         self.imported = set()  # the devices whose rows the owner has stored
         self.readings = []  # those with a value: when it was measured, the device, and the value
