@@ -33,6 +33,7 @@ EXAMPLE = ROOT / "examples/fleet"
 PARTS = ("import", "queries", "export", "ingest")
 EXPORT = "SELECT device, time, celsius FROM readings"
 ROWS_PER_REQUEST = 500
+ZONE = "Europe/Berlin"
 
 
 def reports_of_the_guide(now: int) -> dict[str, str]:
@@ -97,6 +98,10 @@ class Server:
     def save(self, sql: str, file: Path) -> Client:
         return self.shell(".mode csv", f".once {shlex.quote(str(file))}", sql)
 
+    def download(self, sql: str, file: Path) -> Client:
+        return run_client(["curl", "--fail", "-sS", "--noproxy", "*", "-G", f"{self.url}/db/query?fmt=csv",
+                           "--data-urlencode", f"q={sql}"], file)
+
     def settle(self) -> None:
         """So that a measurement does not pay for the writes before it."""
         self.node.snapshot()
@@ -126,7 +131,8 @@ class Bench:
     def __init__(self, options: argparse.Namespace, cleanup: ExitStack) -> None:
         self.options = options
         self.now = int(time.time())
-        self.cluster = cleanup.enter_context(Cluster(options.rqlited, shlex.split(options.flags)))
+        flags = ["-time-zone", ZONE, *shlex.split(options.flags)]
+        self.cluster = cleanup.enter_context(Cluster(options.rqlited, flags))
         self.folder = Path(self.cluster.folder).resolve()
         self.server = Server(self.cluster, options.rqlited)
         self.server.shell(f".read {shlex.quote(str(EXAMPLE / 'schema.sql'))}")
@@ -218,6 +224,7 @@ class Bench:
         follower = Server(self.cluster, self.options.rqlited)
         follower.settle()
         for name, servers in ("leader", [self.server]), ("follower", [follower, self.server]):
+            through(f"HTTP, {name}", partial(servers[0].download, EXPORT, file), *servers)
             through(f"shell, {name}", partial(servers[0].save, EXPORT, file), *servers)
         self.server.shell(f".remove {follower.node.raft_address}")
         follower.node.kill()
@@ -288,7 +295,7 @@ def main() -> None:
     options = parser.parse_intermixed_args()
     parts = options.parts or PARTS
     check("export" not in parts or bool(shutil.which("sqlite3")), "the part `export` needs sqlite3")
-    os.environ["TZ"] = os.environ["PGTZ"] = "UTC"
+    os.environ["PGTZ"] = ZONE
     print(f"{'':38}{HEADING}{'ratio':>8}")
     with ExitStack() as cleanup:
         bench = Bench(options, cleanup)

@@ -52,6 +52,9 @@ def reports(now: int) -> dict[str, str]:
     def local(seconds: str) -> str:
         return f"to_timestamp({seconds})::timestamp"
 
+    def tokyo(seconds: str) -> str:
+        return f"(to_timestamp({seconds}) AT TIME ZONE 'Asia/Tokyo')"
+
     def seconds(local_time: str) -> str:
         return f"extract(epoch FROM ({local_time})::timestamptz)::bigint"
 
@@ -110,4 +113,9 @@ def reports(now: int) -> dict[str, str]:
         "A month's bill":
             f"SELECT device, {day}, count(*), round(sum(celsius)::numeric, 3) {since(last_month)} "
             f"AND measured < {seconds(this_month)} GROUP BY 1, 2 ORDER BY 1, 2",
+        "A month's bill in another zone":
+            f"SELECT device, {tokyo('measured')}::date, count(*), round(sum(celsius)::numeric, 3) "
+            "FROM readings WHERE celsius IS NOT NULL AND device IN ('sensor-17', 'sensor-18') "
+            f"AND date_trunc('month', {tokyo('measured')} + interval '1 month') = "
+            f"date_trunc('month', {tokyo(str(now))}) GROUP BY 1, 2 ORDER BY 1, 2",
     }
