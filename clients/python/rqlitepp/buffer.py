@@ -34,7 +34,7 @@ class Buffer:
                  bytes_max: int = 256 << 20, wait: bool = True) -> None:
         """The file grows to `bytes_max`. Without `wait`, the buffer deletes rows once a node has accepted
         them. Then a killed node stores its rows late, and a power cut of that node can lose them."""
-        self._file = BufferFile(path, bytes_max)
+        self._file = BufferFile(path, table, bytes_max)
         self._bytes_max = bytes_max
         self._nodes = client._nodes
         self._path = rows_path(table) + node_timeout(self._nodes.attempt_seconds) + ("&wait" if wait else "")

@@ -3,6 +3,7 @@
 import os
 import sqlite3
 import threading
+import zlib
 from collections.abc import Sequence
 from contextlib import closing, suppress
 
@@ -12,7 +13,7 @@ from .errors import BufferFull
 class BufferFile:
     """Threads may share the object, and processes may share the file."""
 
-    def __init__(self, path: str | os.PathLike[str], bytes_max: int) -> None:
+    def __init__(self, path: str | os.PathLike[str], table: str, bytes_max: int) -> None:
         self._lock = threading.Lock()
         # A burst of rows from another process keeps the file locked.
         self._database = sqlite3.connect(path, timeout=86400, check_same_thread=False)
@@ -22,6 +23,13 @@ class BufferFile:
         # If positions were reused, a process with a late response could delete another's new row.
         self._database.execute(
             "CREATE TABLE IF NOT EXISTS unsent(position INTEGER PRIMARY KEY AUTOINCREMENT, reading TEXT)")
+        # The rows do not name their table, so the file keeps a checksum of that name.
+        mark = zlib.crc32(table.lower().encode()) >> 2 | 1
+        if self._pragma("application_id") == 0:
+            self._write(f"PRAGMA application_id = {mark}")
+        if self._pragma("application_id") != mark:
+            self.close()
+            raise ValueError(f"this file buffers rows for another table than {table}: use a file for each")
 
     def append(self, rows: Sequence[str]) -> None:
         with self._lock:

@@ -68,6 +68,7 @@ class Nodes:
         self._basic = None if user is None else b64encode(f"{user}:{password}".encode()).decode()
         has_tls = any(urlsplit(each).scheme == "https" for each in self.urls)
         self._tls = ssl.create_default_context(cafile=ca_file) if has_tls else None
+        self._process = os.getpid()  # that has opened the idle connections
         self._idle: dict[str, list[tuple[HTTPConnection, float]]] = {each: [] for each in self.urls}
 
     @property
@@ -160,6 +161,9 @@ class Nodes:
         return response.status, response.headers, content
 
     def _connection(self, url: str, seconds: float) -> HTTPConnection:
+        if self._process != os.getpid():
+            self.close()  # after a fork, two processes would read each other's responses
+            self._process = os.getpid()
         with suppress(IndexError):  # pop() is atomic, so no two threads get the same connection
             while True:
                 connection, since = self._idle[url].pop()

@@ -16,6 +16,9 @@ Row = dict[str, Any]
 Level = Literal["none", "weak", "linearizable", "strong", "auto"]
 
 BLOB_LITERAL = re.compile(r"\s*[xX]'([0-9a-fA-F]{2})*'\s*")
+# Its group is the name of a parameter. The other branches skip strings, quoted names and comments.
+NAMED_PARAMETER = re.compile(
+    r"""'[^']*'|"[^"]*"|`[^`]*`|\[[^]]*]|--[^\n]*|/\*.*?\*/|(?<![\w$])[:@$](\w+)""", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -39,6 +42,9 @@ def encode_statements(statements: Iterable[Statement]) -> bytes:
 
 def with_parameters(sql: str, parameters: Parameters) -> list[object]:
     if isinstance(parameters, Mapping):
+        # The node would take a missing one for NULL.
+        if missing := [name for name in NAMED_PARAMETER.findall(sql) if name and name not in parameters]:
+            raise ValueError(f"the parameter {missing[0]} has no value")
         return [sql, {name: parameter(value) for name, value in parameters.items()}]
     if isinstance(parameters, str | bytes):
         raise TypeError("parameters are a list or a dict")

@@ -39,6 +39,8 @@ const json = JSON as unknown as {
 };
 
 const BLOB_LITERAL = /^\s*x'([\da-f]{2})*'\s*$/i;
+// Its group is the name of a parameter. The other branches skip strings, quoted names and comments.
+const NAMED_PARAMETER = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|\/\*.*?\*\/|(?<![\w$])[:@$]([\p{L}\p{N}_]+)/gsu;
 
 export function encodeRows(rows: Iterable<object> | object): string {
   const list = Symbol.iterator in rows ? [...(rows as Iterable<object>)] : [rows];
@@ -53,6 +55,10 @@ export function encodeStatements(statements: readonly Statement[]): string {
 function withParameters(sql: string, parameters: Parameters): unknown[] {
   if (Array.isArray(parameters)) return [sql, ...Array.from(parameters, parameter)];
   if (!isRecord(parameters)) throw new TypeError("parameters are an array or an object");
+  for (const [, name] of sql.matchAll(NAMED_PARAMETER)) {
+    // The node would take a missing one for NULL.
+    if (name && !Object.hasOwn(parameters, name)) throw new RangeError(`the parameter ${name} has no value`);
+  }
   return [sql, Object.fromEntries(Object.entries(parameters).map(([name, value]) => [name, parameter(value)]))];
 }
 

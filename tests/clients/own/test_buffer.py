@@ -171,3 +171,9 @@ def test_late_response_deletes_no_row_of_another_process(open_buffer, proxy, nod
     slow.add({"v": 1})
     slow.flush()
     assert stored() == [1, 2]
+
+
+def test_file_serves_one_table(node, open_buffer, tmp_path):
+    open_buffer(node).add({"v": 1})
+    with pytest.raises(ValueError, match="another table"):
+        Buffer(tmp_path / "buffer", Client(f"http://{node.address}"), "other")

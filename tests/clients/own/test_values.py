@@ -61,6 +61,13 @@ def test_parameter_is_refused(db, value):
             db.query(sql, parameters)
 
 
+def test_named_parameter_needs_a_value(db):
+    with pytest.raises(Raised, match="Invalid.*the parameter value has no value"):
+        db.query("SELECT :id, @value", {"id": 1, "valeu": 2})
+    sql = "SELECT $größe || ' :a' /* :b */ AS \":c\", 1 AS d$e -- :f"
+    assert db.query(sql, {"größe": "x", "unused": 1}) == [{":c": "x :a", "d$e": 1}]
+
+
 def test_text_that_looks_like_a_blob_passes_as_the_error_advises(db):
     assert db.query("SELECT CAST(? AS TEXT) AS v", [b"x'00'"]) == [{"v": "x'00'"}]
 
