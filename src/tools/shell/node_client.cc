@@ -77,10 +77,13 @@ void NodeClient::set_limit(curl::Request& request, Limit limit) const {
   if (limit == Limit::kStandstill) request.stall_timeout = options_.timeout;
 }
 
-std::string NodeClient::timeout_parameter() const {
-  constexpr std::chrono::milliseconds kNoLimit = std::chrono::years(1);
-  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(options_.timeout);
-  return fmt::format("timeout={}ms", (timeout.count() == 0 ? kNoLimit : timeout).count());
+void NodeClient::pass_on_timeout(curl::Request& request) const {
+  constexpr std::chrono::seconds kOfNodes{30};
+  constexpr std::chrono::seconds kNoLimit = std::chrono::years(1);
+  const auto timeout = options_.timeout == Nanos(0)
+                           ? kNoLimit
+                           : std::chrono::ceil<std::chrono::seconds>(options_.timeout);
+  if (timeout > kOfNodes) add_to_query(request.url, fmt::format("timeout={}s", timeout.count()));
 }
 
 void NodeClient::set_credentials(curl::Request& request) const {
@@ -133,6 +136,7 @@ Result<curl::Response> NodeClient::send(curl::Request request, Limit limit) {
 }
 
 Result<curl::Response> NodeClient::send_statements(curl::Request request, Hosts hosts) {
+  pass_on_timeout(request);
   const auto send_it = [&] {
     return hosts == Hosts::kAny ? send(std::move(request), Limit::kStandstill)
                                 : send_once(std::move(request), Limit::kStandstill);

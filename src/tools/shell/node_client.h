@@ -74,8 +74,6 @@ class NodeClient {
   [[nodiscard]] std::string url() const { return options_.scheme + "://" + host(); }
   // That of a path such as "status" on the current host.
   [[nodiscard]] std::string url_of(const std::string& path) const { return url_at(host(), path); }
-  // The parameter with which a follower waits as long for the leader as this client does.
-  [[nodiscard]] std::string timeout_parameter() const;
   [[nodiscard]] std::size_t host_count() const { return options_.hosts.size(); }
   // Makes the next host the current one.
   void skip_host() { current_ = (current_ + 1) % host_count(); }
@@ -89,6 +87,8 @@ class NodeClient {
   void keep_cancelling(const std::string& url, Pause& pause);
   void disconnect();
   void set_limit(curl::Request& request, Limit limit) const;
+  // Makes a follower wait as long for the leader as this client waits for the follower.
+  void pass_on_timeout(curl::Request& request) const;
   void set_credentials(curl::Request& request) const;
   [[nodiscard]] std::string url_at(const std::string& host, const std::string& path) const;
   Result<curl::Response> send_to(const std::string& host, curl::Request request);

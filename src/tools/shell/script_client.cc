@@ -278,9 +278,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
   Result<curl::Response> response = send_to(url);
   if (may_change_data(statements)) note_write(response);
   if (response.ok() && response->status == kStatusUnauthorized && !settings_.forcewrites) {
-    std::string query = is_transaction ? "db/query?transaction=" : "db/query";
-    add_to_query(query, node_.timeout_parameter());
-    Response read = results_in(send_to(query));
+    Response read = results_in(send_to(is_transaction ? "db/query?transaction=" : "db/query"));
     const auto writes = [](const output::SqlResult& each) { return each.error == kWouldWrite; };
     if (read.ok() ? std::ranges::none_of(read->results, writes) : !may_change_data(statements))
       return read;

@@ -30,6 +30,16 @@ TEST_F(NodeClientTest, AsksTheFirstHostWithLoginAndTimeout) {
   EXPECT_THAT(sender_.last.headers, IsEmpty());
 }
 
+TEST_F(NodeClientTest, AFollowerGetsATimeoutThatIsLongerThanItsOwn) {
+  for (const int seconds : {5, 90, 0}) {
+    NodeClient client(sender_, {.hosts = {"a:1"}, .timeout = std::chrono::seconds(seconds)});
+    EXPECT_TRUE(client.send_statements({.url = "db/request"}).ok());
+  }
+  EXPECT_THAT(sender_.take_requests(),
+              ElementsAre("GET http://a:1/db/request ", "GET http://a:1/db/request?timeout=90s ",
+                          "GET http://a:1/db/request?timeout=31556952s "));
+}
+
 TEST_F(NodeClientTest, KeepsUsingHostThatAnswers) {
   sender_.dead_hosts = {"a:1"};
   EXPECT_TRUE(client_.send({.url = "status"}).ok());
