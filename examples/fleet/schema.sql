@@ -26,9 +26,9 @@ END;
 -- Devices have rights only on this view.
 CREATE VIEW my_readings AS SELECT time, id, celsius FROM readings WHERE device = current_user();
 
--- Stores a reading under its sender's name, and notes whether its time is credible.
+-- Stores a reading under its sender's name, with whole seconds, and notes whether its time is credible.
 CREATE TRIGGER add_reading INSTEAD OF INSERT ON my_readings BEGIN
   INSERT INTO readings(device, time, id, celsius, bad_clock)
-    VALUES (current_user(), NEW.time, NEW.id, NEW.celsius,
-            NEW.time - unixepoch() NOT BETWEEN -30 * 86400 AND 3600);
+    VALUES (current_user(), iif(typeof(NEW.time) = 'real', CAST(NEW.time AS INTEGER), NEW.time),
+            NEW.id, NEW.celsius, NEW.time - unixepoch() NOT BETWEEN -30 * 86400 AND 3600);
 END;

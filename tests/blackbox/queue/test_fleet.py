@@ -69,16 +69,23 @@ def test_upgrade_keeps_the_rows_of_an_earlier_table(node, release):
     node.client.must(EARLIER_SCHEMAS[release], "CREATE VIEW my_readings AS SELECT time FROM readings",
                      "CREATE VIEW own_view AS SELECT time, celsius FROM readings",
                      *([insert, *row] for row in old))
+    if release == "0.8.0":
+        node.client.must("UPDATE readings SET id = 1")  # so two rows look like repeats in the new table
+        node.client.must("UPDATE readings SET time = 'x' WHERE celsius = 2")
     settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}",
                 "RQLITE_HOST": f"http://{node.address}"}
     [replace_table], [add_columns] = map(blocks, ["Upgrade an earlier table", "Migrate the recipe of 0.7.0"])
     subprocess.run(["bash", "-ec", add_columns * (release == "0.7.0") + replace_table], cwd=EXAMPLE,
                    check=True, env=os.environ | settings)
     node.client.must("INSERT INTO readings(device, celsius) VALUES('a', 4)")
+    third_time = None if release == "0.8.0" else 0
     assert node.client.rows("SELECT seq, time, celsius, measured = at FROM readings ORDER BY seq") == [
-        [1, past, 1, 0], [2, past + 1, None, 0], [3, 0, 2, 1], [4, None, 3, 1], [5, past * 1000, None, 1],
-        [6, None, 4, 1]]
+        [1, past, 1, 0], [2, past + 1, None, 0], [3, third_time, 2, 1],
+        [4, None, 3, 1], [5, past * 1000, None, 1], [6, None, 4, 1]]
     assert node.client.value("SELECT count(*) FROM own_view") == 6
+    assert node.client.value("SELECT count(*) FROM old_readings") == 5
+    node.client.must(*["INSERT INTO readings(device, id) VALUES('a', 7)"] * 2)
+    assert node.client.value("SELECT count(*) FROM readings WHERE id = 7") == 1
 
 
 # The triggers, as the example has them and after each migration of the guide.
@@ -121,6 +128,11 @@ def test_trigger_drops_a_repeat_only_if_it_has_an_id(table):
         for each in 2 * (with_id + without_id):
             table.insert(each)
     assert table.count() == 2 * (len(with_id) + 2 * len(without_id))
+
+
+def test_time_loses_its_fraction(table):
+    table.insert({"time": 1767225600.9, "celsius": 1})
+    assert table.database.execute("SELECT time FROM readings").fetchall() == [(1767225600,)]
 
 
 def test_misspelt_reading_is_a_repeat_of_itself_and_of_the_corrected_one():
