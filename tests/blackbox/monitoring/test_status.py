@@ -134,7 +134,7 @@ KEYS = {
         nodes open raft ready reap_read_only_timeout
         reap_timeout
         scrub snapshot_interval snapshot_store snapshot_threshold snapshots sqlite3 strong_read_term
-        trailing_logs""",
+        time_zone trailing_logs""",
     "store.raft": """applied_index commit_index config fsm_pending last_contact last_log_index
         last_log_term last_snapshot_index last_snapshot_term latest_configuration
         latest_configuration_index log_size log_size_friendly num_peers protocol_version
