@@ -21,7 +21,7 @@ def write_alone(node, numbers):
 
     def has_written():
         node.client.must([INSERT, next(numbers)])
-        return written(status) > 20 * 4096
+        return written(status) > 4096  # about 20 entries of the log; the end of the WAL is in memory
 
     # That takes a series of quick syncs, for which a busy machine needs many attempts.
     eventually(has_written, within=90, every=0)
