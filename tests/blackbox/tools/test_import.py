@@ -151,7 +151,8 @@ def test_only_a_large_import_updates_the_statistics(script, tmp_path):
     script.node.client.must("CREATE TABLE t(a INTEGER)", "CREATE INDEX i ON t(a)")
     for rows, statistics in (10, 0), (100_000, 1):
         assert "imported" in imported(script, tmp_path, "a\n" + "1\n" * rows, "FILE t")
-        assert script.node.client.value("SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'") == statistics
+        assert statistics == script.node.client.value(
+            "SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_stat1'")
 
 
 def test_import_maps_header_to_columns(script, tmp_path):
