@@ -98,7 +98,8 @@ def documented_settings():
         except ValueError:
             continue
         if settings and (flag := flag_of(settings)):
-            yield flag, [settings] if flag == "-auth" and isinstance(settings, dict) else settings
+            is_entry_of_a_list = flag in ("-auth", "-jobs") and isinstance(settings, dict)
+            yield flag, [settings] if is_entry_of_a_list else settings
 
 
 def test_files_of_the_manual_are_valid(files):
