@@ -63,6 +63,13 @@ Result<curl::Response> send_for_rows(curl::Request request, output::RowStream::O
   return response;
 }
 
+Result<curl::Response> send_statements(NodeClient& node, curl::Request statements,
+                                       output::RowStream::OnRows on_rows) {
+  return send_for_rows(std::move(statements), std::move(on_rows), [&node](curl::Request request) {
+    return node.send_statements(std::move(request));
+  });
+}
+
 }  // namespace
 
 Status refusal(int status, std::string_view why) {
@@ -124,9 +131,8 @@ output::RowStream::OnRows ScriptClient::taker_for(const Texts& statements) const
 Result<curl::Response> ScriptClient::send_with_session(const std::string& url, Texts statements,
                                                        output::RowStream::OnRows on_rows) {
   statements.insert(statements.begin(), session_);
-  Result<curl::Response> response = send_for_rows(
-      request_to(url, statements), std::move(on_rows),
-      [this](curl::Request request) { return node_.send_statements(std::move(request)); });
+  Result<curl::Response> response =
+      send_statements(node_, request_to(url, statements), std::move(on_rows));
   const int status = response.ok() ? response->status : 0;
   if (status == kStatusUnauthorized) {
     why_no_sessions_ = "the user needs the permissions query and execute";
@@ -271,9 +277,7 @@ ScriptClient::Response ScriptClient::run_plainly(const Texts& statements, bool i
                           : settings_.forcewrites ? "db/execute"
                                                   : "db/request";
   const auto send_to = [&](const std::string& path) {
-    return send_for_rows(
-        request_to(path, statements), taker_for(statements),
-        [this](curl::Request request) { return node_.send_statements(std::move(request)); });
+    return send_statements(node_, request_to(path, statements), taker_for(statements));
   };
   Result<curl::Response> response = send_to(url);
   if (may_change_data(statements)) note_write(response);
