@@ -49,7 +49,7 @@ class Sender:
 
 
 def add_when_there_is_space(sender: Sender, reading: Mapping[str, object]) -> None:
-    """Meanwhile the program reads no input, so that whoever writes it decides what to drop."""
+    """Meanwhile the sender reads no input, so the program that feeds it decides what to drop."""
     for attempt in itertools.count():
         try:
             return sender.add(reading)

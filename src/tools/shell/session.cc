@@ -310,7 +310,7 @@ output::RowStream::OnRows Session::taker_of_rows() {
     if (is_first) first_rows_.emplace(console_.results(), kWaitForReaderMax);
     write_table(rows, settings_.style, *first_rows_, {.is_first = is_first, .is_last = false});
     first_rows_->flush();
-    // Whoever flushes the results reports why.
+    // The shell reports the cause when it flushes the results.
     return first_rows_->wants_more() ? Status() : Status(Code::kFailed, "the output has ended");
   };
 }

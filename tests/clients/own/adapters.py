@@ -1,4 +1,4 @@
-"""Calls a client in its own process, so that one test serves both languages.
+"""Runs each client as a child process, so that one test serves both languages.
 
 A call is a line of JSON with Python's names and units. JSON lacks some values, so these are objects with the
 key `$`: large integers, bytes, numbers that are not finite, and handles of clients and receipts.

@@ -39,7 +39,7 @@ class CsvReply final : public ReadReply {
   }
 
   void finished(const Status& status, raft::Index /*index*/) override {
-    // A read that nobody wants may end after any row, without an error.
+    // If the client has left or an operator has stopped the read, it may end without an error.
     if (!error_ && !is_wanted()) error_ = kStopped;
     if (status.ok()) measure();
     if (stream_) return finish_stream(status);
