@@ -314,8 +314,9 @@ def test_paused_leader_returns_no_replaced_value(trio):
     old, others = trio.leader(), Nodes(trio.followers())
     old.client.must([INSERT, "replaced"])
     read = "SELECT v FROM t"
+    # Only a leader is that fresh. A node that has just heard of its successor may lack the new value.
     requests = [("/db/query", [read]), ("/db/request", [read]),
-                ("/db/query?level=none&freshness=1ms", [read]),
+                ("/db/query?level=none&freshness=1ns", [read]),
                 ("/v2/pipeline", {"requests": [{"type": "execute", "stmt": {"sql": read}}]})]
     connections = [http.client.HTTPConnection(old.address, timeout=60) for _ in requests]
     old.signal(signal.SIGSTOP)

@@ -180,7 +180,6 @@ raft::Index ClusterView::term_start() {
 
 bool ClusterView::in_contact_within(Nanos time) {
   MutexLock lock(mutex_);
-  if (core_.role == raft::Role::kLeader) return true;
   return leader_heard_at_ != TimePoint() && clock_.now() - leader_heard_at_ <= time;
 }
 

@@ -103,7 +103,7 @@ class ClusterView {
   [[nodiscard]] bool is_ready(raft::Index applied) EXCLUDES(mutex_);
   // The end of the log when this node last became the leader.
   [[nodiscard]] raft::Index term_start() EXCLUDES(mutex_);
-  // Whether this node leads, or heard from the leader within `time`.
+  // Whether this node has heard from another node as its leader within `time`.
   [[nodiscard]] bool in_contact_within(Nanos time) EXCLUDES(mutex_);
 
   [[nodiscard]] Membership membership() EXCLUDES(mutex_);
