@@ -13,7 +13,7 @@ namespace rqlite {
 
 // A time zone with its offsets from 1970 to 2038. SQLite maps all other years into these.
 //
-// The offsets are a copy, so a zone gives the same on every machine, whatever zone files that has.
+// It holds a copy of the offsets, so its results do not depend on a machine's zone files.
 // Immutable, and cheap to copy.
 class TimeZone {
  public:
