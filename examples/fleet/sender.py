@@ -29,7 +29,8 @@ class Sender:
         # so that a new one needs no restart. Each attempt gets a third of the timeout.
         self.client = Client(random.sample(nodes, len(nodes)), token=lambda: token.read_text(), timeout=120)
         # Readings bring their own time, so their order does not matter, and the nodes commit them in bulk.
-        self.buffer = Buffer(buffer, self.client, "my_readings", bytes_max=buffer_bytes, wait=False)
+        self.buffer = Buffer(buffer, self.client, "my_readings", bytes_max=buffer_bytes, wait=False,
+                             check_table=False)  # schema.sql drops repeats
 
     def add(self, *readings: Mapping[str, object]) -> None:
         """Gives each reading the id by which the trigger drops repeats. Raises BufferFull."""

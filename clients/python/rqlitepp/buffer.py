@@ -11,6 +11,7 @@ from .buffer_file import BufferFile
 from .client import Client, rows_path
 from .errors import Error, RequestError
 from .nodes import Lost, Response, Stalled, node_timeout
+from .repeats import check_repeats
 from .values import error_in
 
 BATCH_ROWS_MAX = 1000
@@ -22,7 +23,7 @@ log = logging.getLogger("rqlitepp")
 
 class Buffer:
     """Gives each row a random `id`, and sends the row until a node confirms it. The table must drop a row
-    whose `id` it has already.
+    whose `id` it has already, which the buffer checks with its first rows.
 
     An idempotency key cannot do that here. An outage may outlast the cluster's memory of keys, and a key
     stands for one whole batch, which could not shrink after an attempt that may have been stored.
@@ -31,12 +32,15 @@ class Buffer:
     """
 
     def __init__(self, path: str | os.PathLike[str], client: Client, table: str, *,
-                 bytes_max: int = 256 << 20, wait: bool = True) -> None:
+                 bytes_max: int = 256 << 20, wait: bool = True, check_table: bool = True) -> None:
         """The file grows to `bytes_max`. Without `wait`, the buffer deletes rows once a node has accepted
-        them. Then a killed node stores its rows late, and a power cut of that node can lose them."""
+        them. Then a killed node stores its rows late, and a power cut of that node can lose them.
+        Without `check_table`, the caller vouches for the table."""
         self._file = BufferFile(path, table, bytes_max)
         self._bytes_max = bytes_max
         self._nodes = client._nodes
+        self._table = table
+        self._trusts_table = not check_table
         self._path = rows_path(table) + node_timeout(self._nodes.attempt_seconds) + ("&wait" if wait else "")
 
     def add(self, *rows: Mapping[str, object]) -> None:
@@ -57,6 +61,9 @@ class Buffer:
             while rows := self._file.oldest(after, BATCH_ROWS_MAX, self._batch_bytes()):
                 url, body = self._nodes.current, "\n".join(text for _, text in rows).encode()
                 try:
+                    if not self._trusts_table:
+                        texts = [text for _, text in rows]
+                        self._trusts_table = check_repeats(self._nodes, url, self._table, texts)
                     response = self._post(url, body)
                 except RequestError as error:
                     log.warning("%s", error)

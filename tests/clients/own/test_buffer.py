@@ -21,9 +21,9 @@ def table(node, table):
 @pytest.fixture
 def open_buffer(table, tmp_path):
     with ExitStack() as cleanup:
-        def make(*nodes, path=tmp_path / "buffer", timeout=30, **options):
+        def make(*nodes, path=tmp_path / "buffer", timeout=30, check_table=False, **options):
             client = Client([f"http://{each.address}" for each in nodes], timeout=timeout)
-            return cleanup.enter_context(Buffer(path, client, table, **options))
+            return cleanup.enter_context(Buffer(path, client, table, check_table=check_table, **options))
 
         yield make
 
@@ -72,6 +72,19 @@ def test_equal_rows_are_both_stored_unless_they_bring_the_same_id(open_buffer, n
     buffer.add(*2 * [{"v": 1}], *2 * [{"v": 2, "id": 7}], *2 * [{"v": 3, "id": None}])
     buffer.flush()
     assert stored() == [1, 1, 2, 3, 3]
+
+
+@pytest.mark.parametrize("constraint", ["UNIQUE ON CONFLICT IGNORE", "UNIQUE ON CONFLICT REPLACE", "UNIQUE"])
+def test_table_that_would_store_a_repeat_twice_gets_no_rows(open_buffer, node, table, constraint):
+    node.client.must(f"DROP TABLE {table}", f"CREATE TABLE {table}(id, v)")
+    buffer = open_buffer(node, check_table=True)
+    buffer.add({"v": {"nested": [1]}}, {"v": float("nan")})
+    with pytest.raises(Error, match=f"{table} would store them twice"):
+        buffer.flush()
+    assert node.client.value(f"SELECT count(*) FROM {table}") == 0
+    node.client.must(f"DROP TABLE {table}", f"CREATE TABLE {table}(id {constraint}, v)")
+    buffer.flush()
+    assert node.client.value(f"SELECT count(*) FROM {table}") == 2
 
 
 def test_batch_is_bounded_in_rows_and_in_bytes(open_buffer, proxy):
