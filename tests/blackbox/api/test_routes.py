@@ -56,7 +56,7 @@ SERVED = [
     ("POST", "/db/request?level=strong", ["SELECT 1"], 200, True),
     ("POST", "/db/load", "SELECT 1", 200, True),
     ("POST", "/db/load", "nonsense", 200, True),
-    ("POST", "/db/load", "", 200, True),
+    ("POST", "/db/load", "", 400, True),
     ("POST", "/leader", None, 200, True),
     ("DELETE", "/remove", {"id": "ghost"}, 200, True),
     # A refusal as a whole, though its status is 200.

@@ -282,8 +282,7 @@ BODIES = [b"", b" ", b"[", b"{", b"]", b'"', b"nul", b"\x00", b"\xff\xfe", b'["'
 
 # Empty texts do nothing, a queue does not look into SQL, and members that nobody knows are skipped.
 # A lone byte-order mark is an empty text.
-SENSE = {("/db/load", b""), ("/db/load", b" "), ("/db/load", b"\x00"), ("/db/load", b"\xff\xfe"),
-         ("/db/execute?queue", b'["\\ud800"]'), ("/db/execute?queue", b'["\xff"]'),
+SENSE = {("/db/execute?queue", b'["\\ud800"]'), ("/db/execute?queue", b'["\xff"]'),
          ("/db/transaction", b""), ("/db/transaction", b" "),
          ("/leader", b""), ("/leader", b'{"a": 1}'), ("/db/rows/t", b'{"a": 1}'),
          ("/db/rows/t", b""), ("/db/rows/t", b" "), ("/db/rows/t", b"\xff\xfe")}

@@ -68,5 +68,14 @@ TEST(EndCommentsAtReturnsTest, ALineFeedAnywhereMeansThatLinesEndThere) {
   }
 }
 
+TEST(ScriptTest, TextWithoutAStatementOrWithOnlyTheFirstLineOfADumpHasNoContent) {
+  for (const char* sql :
+       {"", " \n;", "-- a comment", "PRAGMA foreign_keys=OFF;\n", "pragma foreign_keys"})
+    EXPECT_TRUE(has_no_content(sql)) << sql;
+  for (const char* sql :
+       {"PRAGMA foreign_keys=OFF;\nBEGIN;COMMIT;", "PRAGMA user_version=1", "nonsense"})
+    EXPECT_FALSE(has_no_content(sql)) << sql;
+}
+
 }  // namespace
 }  // namespace rqlite::sqlite

@@ -45,6 +45,10 @@ Status make_readable(Bytes& sql, bool any_bytes) {
     sql.resize(nul);
   }
   sqlite::end_comments_at_returns(sql);
+  if (sqlite::has_no_content(sql)) {
+    return invalid(
+        "there is nothing to load: the body is empty, or ends before its first statement");
+  }
   return {};
 }
 

@@ -16,6 +16,14 @@
 
 namespace rqlite::sqlite {
 
+namespace {
+
+bool sets_foreign_keys(std::string_view pragma) {
+  return equal_ignoring_case(sql::pragma_name(pragma), "foreign_keys");
+}
+
+}  // namespace
+
 void wrap_in_transaction(std::string& sql) {
   sql::StatementReader reader(sql);
   std::optional<std::size_t> begin;
@@ -26,7 +34,7 @@ void wrap_in_transaction(std::string& sql) {
     switch (sql::first_keyword(statement->text)) {
       case sql::Keyword::kPragma:
         // The PRAGMA that has no effect in a transaction.
-        if (equal_ignoring_case(sql::pragma_name(statement->text), "foreign_keys")) {
+        if (sets_foreign_keys(statement->text)) {
           setting_behind = begin.has_value();
           continue;
         }
@@ -57,6 +65,16 @@ void wrap_in_transaction(std::string& sql) {
   // The last statement may lack its `;`, and a comment after it its line feed.
   sql.insert(end, sql[end - 1] == ';' ? "COMMIT;" : "\n;COMMIT;");
   sql.insert(*begin, "BEGIN;");
+}
+
+bool has_no_content(std::string_view sql) {
+  sql::StatementReader reader(sql);
+  while (const auto statement = reader.next()) {
+    const sql::Keyword keyword = sql::first_keyword(statement->text);
+    if (keyword == sql::Keyword::kNone) continue;
+    if (keyword != sql::Keyword::kPragma || !sets_foreign_keys(statement->text)) return false;
+  }
+  return true;
 }
 
 void drop_tables_of_vector_indexes(std::string& sql) {

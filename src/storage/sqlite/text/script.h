@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace rqlite::sqlite {
 
@@ -10,6 +11,10 @@ namespace rqlite::sqlite {
 // have no effect in a transaction, and before trailing ones. Leaves `sql` unchanged if it has
 // transactions of its own, a statement that cannot run in one, or fewer than two statements.
 void wrap_in_transaction(std::string& sql);
+
+// Whether `sql` has no statement, or only the setting with which a dump begins. A download that has
+// failed leaves such a file.
+[[nodiscard]] bool has_no_content(std::string_view sql);
 
 // A dump of libSQL has the tables in which it keeps vector indexes. Nothing would update them here,
 // so this appends statements that drop them, as convert_vector_indexes() does for a file.
