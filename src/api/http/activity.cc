@@ -100,6 +100,12 @@ JsonTree seconds(Nanos time) { return std::chrono::duration<double>(time).count(
 
 }  // namespace
 
+Activity::Activity(const Clock& clock, execution::SlowLog slow_log)
+    : clock_(clock),
+      slow_log_(slow_log),
+      last_id_(static_cast<std::uint64_t>(clock.wall_now().time_since_epoch() /
+                                          std::chrono::microseconds(1))) {}
+
 void Activity::note_write(const net::Request& request, std::string_view user) {
   const std::string name = name_of(request, user);
   MutexLock lock(mutex_);
@@ -153,9 +159,10 @@ JsonTree Activity::report(const replica::Store::Applying& applying) {
     for (const Running& each : running_) {
       JsonTree& tree = running.emplace_back();
       tree["id"] = each.id;
-      const Bytes sql = first_sql(each.start);
-      tree["sql"] = sql;
       const auto& reply = replies.emplace_back(each.reply.lock());
+      Bytes sql = reply ? reply->stop_switch().step() : Bytes();
+      if (sql.empty()) sql = first_sql(each.start);
+      tree["sql"] = sql;
       if (reply && reply->stop_switch().is_connected()) {
         tree["stop"] = std::to_string(each.id);
       } else if (seeks_write && sql.find(applying->first_sql) != Bytes::npos) {
@@ -179,6 +186,7 @@ JsonTree Activity::report(const replica::Store::Applying& applying) {
     tree["total_seconds"] = seconds(each.total);
     tree["runs"] = std::max<std::uint64_t>(each.runs, 1);
     tree["ended_seconds_ago"] = seconds(now - each.last);
+    if (each.was_stopped) tree["stopped"] = true;
   }
   JsonTree tree;
   tree["running"] = JsonTree::array(std::move(running));
@@ -237,8 +245,8 @@ void activity(LocalNode& node, net::Request request, std::shared_ptr<net::Reply>
     case Activity::Stop::kImpossible:
       return reply->send(net::Response::text(
           409,
-          "an id stops only a read that this node executes. A forwarded one runs on the leader, "
-          "and a long write is cancelled by its name in 'applying'"));
+          "an id stops only a read outside a transaction. A long write is cancelled by its name "
+          "in 'applying'"));
     case Activity::Stop::kUnknown:
       return reply->send(net::Response::text(404, "no request with this id runs"));
   }

@@ -22,6 +22,9 @@ namespace rqlite::http {
 
 class LocalNode;
 
+// The error of a read that an operator or its sender has ended.
+inline constexpr const char* kStopped = "the statement was stopped";
+
 // Who causes the load: counts writes by user and client address, lists the requests that run, and
 // logs those that take long. Each node knows its own clients, and the nodes that forward to it.
 //
@@ -29,7 +32,7 @@ class LocalNode;
 class Activity {
  public:
   // The clock must outlive it.
-  Activity(const Clock& clock, execution::SlowLog slow_log) : clock_(clock), slow_log_(slow_log) {}
+  Activity(const Clock& clock, execution::SlowLog slow_log);
 
   // Counts a write. `user`: as in watch().
   void note_write(const net::Request& request, std::string_view user) EXCLUDES(mutex_);
@@ -90,7 +93,9 @@ class Activity {
   const execution::SlowLog slow_log_;
   Mutex mutex_;
   TopList writes_ GUARDED_BY(mutex_);
-  std::uint64_t last_id_ GUARDED_BY(mutex_) = 0;
+  // It begins with the time in microseconds, so that an id from before a restart, or from another
+  // node, names no other request here.
+  std::uint64_t last_id_ GUARDED_BY(mutex_);
   std::vector<Running> running_ GUARDED_BY(mutex_);  // by id; some may be answered
   std::size_t sweep_at_ GUARDED_BY(mutex_) = 0;      // the size at which those are removed
 };

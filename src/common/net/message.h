@@ -1,6 +1,5 @@
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -14,6 +13,7 @@
 #include "common/base/bytes.h"
 #include "common/base/status.h"
 #include "common/net/parameters.h"
+#include "common/net/stop_switch.h"
 
 namespace rqlite::net {
 
@@ -98,27 +98,6 @@ class BodyStream {
   // Returns false if the client has disconnected or was too slow: the caller should stop.
   virtual bool write(BytesView piece) = 0;
   virtual void finish() = 0;
-};
-
-// Lets an operator end the work on a request before its client does. Thread-safe.
-class StopSwitch {
- public:
-  // Call this before work that ends when is_on().
-  void connect() {
-    State unused = State::kUnused;
-    state_.compare_exchange_strong(unused, State::kConnected);
-  }
-  // Returns false if that would have no effect, because nothing is connected.
-  bool turn_on() {
-    State connected = State::kConnected;
-    return state_.compare_exchange_strong(connected, State::kOn) || connected == State::kOn;
-  }
-  [[nodiscard]] bool is_connected() const { return state_ != State::kUnused; }
-  [[nodiscard]] bool is_on() const { return state_ == State::kOn; }
-
- private:
-  enum class State { kUnused, kConnected, kOn };
-  std::atomic<State> state_{State::kUnused};
 };
 
 // Answers one request. Only the first response is sent. Thread-safe; may outlive the connection.

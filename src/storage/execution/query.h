@@ -51,6 +51,8 @@ class QuerySink {
   // The query starts or restarts: discard earlier results. `may_block`: whether the calls may block
   // this thread.
   virtual void begin(bool may_block) = 0;
+  // The query has come to its next statement.
+  virtual void reach([[maybe_unused]] BytesView sql) {}
   virtual void columns(std::vector<std::string> names, std::vector<std::string> types) = 0;
   // The values are valid only during the call. Return false to end the query.
   virtual bool row(std::span<const sqlite::ValueView> values) = 0;

@@ -250,6 +250,7 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
       sink.failed(kTimedOut, {});
       continue;
     }
+    sink.reach(reader.sql());
     std::optional<sqlite::TriggerScope> triggers;
     if (replaces_write_ && may_define_trigger(reader.sql())) triggers.emplace(connection_, cache_);
     Error error = run_text(reader.sql(), reader.parameters(), flags, sink);
@@ -282,7 +283,8 @@ Status QueryRunner::run_request(const Query& query, TimePoint deadline, QuerySin
     begins_last = !was_open && !connection_.is_autocommit() &&
                   (!replaces_write_ || sql::shape_of(reader.sql()).single);
     const Nanos all = clock_.now() - start;
-    SlowestStatements::of_process().note("read", reader.sql(), all, start + all);
+    SlowestStatements::of_process().note(
+        {"read", reader.sql(), all, /*was_stopped=*/unwanted_ || timed_out_}, start + all);
     if (slow_log_.is_slow(all) && !query.is_probe)
       slow_log_.add("read", reader.sql(), reader.parameters(), all);
     if (error.ok()) {

@@ -16,9 +16,8 @@ std::vector<SlowestStatements::Entry> SlowestStatements::entries(TimePoint now) 
   return {entries_.begin(), entries_.begin() + listed};
 }
 
-void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, TimePoint now,
-                            Attempts* attempts) {
-  sql = sql.substr(0, kSqlBytesMax);
+void SlowestStatements::add(const Run& run, TimePoint now, Attempts* attempts) {
+  const BytesView sql = run.sql.substr(0, kSqlBytesMax);
   MutexLock lock(mutex_);
   forget_old(now);
   auto entry = std::ranges::find(entries_, sql, &Entry::sql);
@@ -28,13 +27,15 @@ void SlowestStatements::add(std::string_view kind, BytesView sql, Nanos took, Ti
       entries_.erase(std::ranges::min_element(entries_.begin() + kEntriesMax, entries_.end(), {},
                                               &Entry::last));
     }
-    entry = entries_.insert(entries_.end(), {kind, std::string(sql), took, {}, 0, now});
+    entry =
+        entries_.insert(entries_.end(), {run.kind, std::string(sql), run.took, {}, 0, now, false});
   }
-  entry->total += took;
-  entry->took = std::max(entry->took, took);
+  entry->total += run.took;
+  entry->took = std::max(entry->took, run.took);
   if (attempts == nullptr) entry->runs++;
   if (attempts != nullptr) attempts->push_back(std::hash<BytesView>()(sql));
   entry->last = now;
+  entry->was_stopped = run.was_stopped;
   std::ranges::sort(entries_, std::ranges::greater(), &Entry::total);
 }
 

@@ -31,6 +31,13 @@ class SlowestStatements {
     Nanos total;         // all runs and attempts that were not too short
     std::uint64_t runs;  // that were not too short; 0: there were only attempts
     TimePoint last;      // the end of the last one
+    bool was_stopped;    // the last one did not reach its end
+  };
+  struct Run {
+    std::string_view kind;  // a constant
+    BytesView sql;
+    Nanos took;
+    bool was_stopped = false;
   };
 
   // Those of all connections of the process.
@@ -39,10 +46,9 @@ class SlowestStatements {
   // Hashes of texts whose runs are not counted yet: the server may undo a write and run it again.
   using Attempts = std::vector<std::size_t>;
 
-  // `kind` must be a constant. With `attempts`, the run is listed now, but left to count().
-  void note(std::string_view kind, BytesView sql, Nanos took, TimePoint now,
-            Attempts* attempts = nullptr) {
-    if (took >= kShortest) add(kind, sql, took, now, attempts);
+  // With `attempts`, the run is listed now, but left to count().
+  void note(const Run& run, TimePoint now, Attempts* attempts = nullptr) {
+    if (run.took >= kShortest) add(run, now, attempts);
   }
   void count(const Attempts& attempts) EXCLUDES(mutex_);
 
@@ -50,8 +56,7 @@ class SlowestStatements {
   [[nodiscard]] std::vector<Entry> entries(TimePoint now) EXCLUDES(mutex_);
 
  private:
-  void add(std::string_view kind, BytesView sql, Nanos took, TimePoint now, Attempts* attempts)
-      EXCLUDES(mutex_);
+  void add(const Run& run, TimePoint now, Attempts* attempts) EXCLUDES(mutex_);
   void forget_old(TimePoint now) REQUIRES(mutex_);
 
   Mutex mutex_;

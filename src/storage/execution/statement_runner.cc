@@ -207,7 +207,7 @@ Fault StatementRunner::run(BytesView sql, const std::vector<Parameter>& paramete
   const bool times_each = flags.timings || options_.slow_log.is_on();
   if (++untimed_ == kUntimedMax || !is_repeat || times_each) {
     const int runs = untimed_;
-    took = note_time(sql, runs);
+    took = note_time(sql, runs, /*was_stopped=*/error.fault == Fault::kInterrupt);
     if (options_.slow_log.is_slow(took) && !options_.hides_times)
       options_.slow_log.add(kind(), sql, parameters, took);
     const bool is_tiny = took < runs * kTiny && !times_each;
@@ -231,13 +231,13 @@ bool StatementRunner::limit_ended_transaction(const StatementResult& result) con
          connection_.is_autocommit();
 }
 
-Nanos StatementRunner::note_time(BytesView sql, int runs) {
+Nanos StatementRunner::note_time(BytesView sql, int runs, bool was_stopped) {
   const TimePoint now = clock_.now();
   const Nanos took = now - *std::exchange(timed_until_, now);
   untimed_ = 0;
   if (took >= kSlow && !is_on_branch() && !options_.hides_times) tell_of_slow(sql, took);
   if (!options_.hides_times)
-    SlowestStatements::of_process().note(kind(), sql, took, now, options_.attempts);
+    SlowestStatements::of_process().note({kind(), sql, took, was_stopped}, now, options_.attempts);
   if (sqlite::StatementCache::Entry* cached = cache_.find(sql)) {
     cached->length.note_run(took / runs);
   }
@@ -245,7 +245,7 @@ Nanos StatementRunner::note_time(BytesView sql, int runs) {
 }
 
 void StatementRunner::time_repeats() {
-  if (untimed_ > 0) (void)note_time(tiny_sql_, untimed_);
+  if (untimed_ > 0) (void)note_time(tiny_sql_, untimed_, /*was_stopped=*/false);
 }
 
 Error StatementRunner::run_unified(BytesView sql, const std::vector<Parameter>& parameters,

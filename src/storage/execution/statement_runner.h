@@ -98,7 +98,7 @@ class StatementRunner {
 
  private:
   // Notes how long the `runs` of `sql` since the last call took together, and returns that.
-  Nanos note_time(BytesView sql, int runs);
+  Nanos note_time(BytesView sql, int runs, bool was_stopped);
   [[nodiscard]] bool is_on_branch() const { return options_.branch_rows_bytes_max.has_value(); }
   [[nodiscard]] const char* kind() const {
     return is_on_branch() && ran_as_query_ ? "read" : "write";

@@ -23,11 +23,11 @@ class SlowestStatementsTest : public ::testing::Test {
 };
 
 TEST_F(SlowestStatementsTest, SlowestComesFirstAndEachTextOnce) {
-  statements_.note("read", "a", 20ms, kNow);
-  statements_.note("write", "b", 30ms, kNow);
-  statements_.note("read", "a", 40ms, kNow);
-  statements_.note("read", "a", 10ms, kNow);
-  statements_.note("read", "short", 9ms, kNow);
+  statements_.note({"read", "a", 20ms}, kNow);
+  statements_.note({"write", "b", 30ms}, kNow);
+  statements_.note({"read", "a", 40ms}, kNow);
+  statements_.note({"read", "a", 10ms}, kNow);
+  statements_.note({"read", "short", 9ms}, kNow);
   EXPECT_THAT(texts(), ElementsAre("a", "b"));
   EXPECT_EQ(statements_.entries(kNow).front().took, 40ms);
   EXPECT_EQ(statements_.entries(kNow).front().runs, 3u);
@@ -36,16 +36,23 @@ TEST_F(SlowestStatementsTest, SlowestComesFirstAndEachTextOnce) {
 TEST_F(SlowestStatementsTest, AttemptIsListedButCountsOnlyIfFinal) {
   SlowestStatements::Attempts undone;
   SlowestStatements::Attempts kept;
-  statements_.note("write", "a", 20ms, kNow, &undone);
+  statements_.note({"write", "a", 20ms}, kNow, &undone);
   EXPECT_THAT(texts(), ElementsAre("a"));
-  statements_.note("write", "a", 30ms, kNow, &kept);
+  statements_.note({"write", "a", 30ms}, kNow, &kept);
   statements_.count(kept);
   EXPECT_EQ(statements_.entries(kNow).front().runs, 1U);
 }
 
+TEST_F(SlowestStatementsTest, SaysWhetherTheLastRunWasStopped) {
+  statements_.note({"write", "a", 20ms, /*was_stopped=*/true}, kNow);
+  EXPECT_TRUE(statements_.entries(kNow).front().was_stopped);
+  statements_.note({"write", "a", 30ms}, kNow);
+  EXPECT_FALSE(statements_.entries(kNow).front().was_stopped);
+}
+
 TEST_F(SlowestStatementsTest, FullListDropsTheFastest) {
-  for (int i = 1; i <= 30; i++) statements_.note("read", std::to_string(i), i * 10ms, kNow);
-  statements_.note("read", "too fast", 15ms, kNow);
+  for (int i = 1; i <= 30; i++) statements_.note({"read", std::to_string(i), i * 10ms}, kNow);
+  statements_.note({"read", "too fast", 15ms}, kNow);
   EXPECT_EQ(texts().size(), SlowestStatements::kEntriesMax);
   EXPECT_EQ(texts().front(), "30");
   EXPECT_EQ(texts().back(), "11");
@@ -61,8 +68,8 @@ TEST_F(SlowestStatementsTest, FrequentStatementOvertakesSlowerOnesThatRanOnce) {
 }
 
 TEST_F(SlowestStatementsTest, OldRunsAreForgotten) {
-  statements_.note("read", "old", 1s, kNow);
-  statements_.note("read", "new", 20ms, kNow + 59min);
+  statements_.note({"read", "old", 1s}, kNow);
+  statements_.note({"read", "new", 20ms}, kNow + 59min);
   EXPECT_THAT(texts(kNow + 61min), ElementsAre("new"));
 }
 

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <utility>
 
+#include "api/http/activity.h"
 #include "api/http/request_options.h"
 #include "cluster/forwarding/relay.h"
 #include "cluster/peer/peer_protocol.h"
 #include "cluster/port/cluster.h"
-#include "common/net/watch_client.h"
 #include "services/requests/statements.h"
 #include "storage/replica/members/cluster_member.h"
 
@@ -52,6 +53,15 @@ Nanos proxy_timeout(PendingRequest& pending, forwarding::Repeat repeat, bool is_
   return std::min(timeout, std::max(*deadline - pending.node().clock().now(), kLastAttempt));
 }
 
+// Lets /activity end a forwarded read as the disconnection of its client would.
+void let_operator_stop(const std::shared_ptr<net::Reply>& reply, const std::stop_source& cancel,
+                       ProxyOptions& options) {
+  reply->stop_switch().connect(cancel);
+  options.on_failure = [reply, respond = std::move(options.on_failure)](const Status& why) {
+    return respond(reply->stop_switch().is_on() ? invalid(kStopped) : why);
+  };
+}
+
 }  // namespace
 
 bool wants_redirect(LocalNode& node, const net::Request& request) {
@@ -87,6 +97,13 @@ void proxy_to_leader(const SharedOperation& operation, PendingRequest& pending,
       options.ends_with_client ||
       (operation->runs_reads &&
        requests::surely_reads(operation->statements(node, request).value_or("")));
+  std::stop_source cancel(std::nostopstate);
+  if (ends_with_client) {
+    cancel = std::stop_source();
+    pending.reply()->on_gone([cancel]() mutable { cancel.request_stop(); });
+    // A job of history has a route of its own for that.
+    if (!options.is_long) let_operator_stop(pending.reply(), cancel, options);
+  }
   forwarding::HttpRequest::Parts parts{.request = std::move(request),
                                        .body = std::move(options.body),
                                        .reply = pending.reply(),
@@ -95,7 +112,7 @@ void proxy_to_leader(const SharedOperation& operation, PendingRequest& pending,
   node.cluster()->leader_proxy().forward(
       kind, terms,
       std::make_unique<forwarding::HttpRequest>(node.cluster()->relay(), std::move(parts)),
-      ends_with_client ? net::watch_client(*pending.reply()) : std::stop_token());
+      cancel.get_token());
 }
 
 }  // namespace rqlite::http

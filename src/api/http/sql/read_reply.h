@@ -6,6 +6,7 @@
 #include <stop_token>
 #include <utility>
 
+#include "api/http/activity.h"
 #include "api/http/request_options.h"
 #include "common/net/connection_reply.h"
 #include "common/net/watch_client.h"
@@ -24,6 +25,10 @@ class ReadReply : public execution::QuerySink {
     to_.reply->stop_switch().connect();
     gone_ = net::watch_client(*to_.reply);
   }
+  void reach(BytesView sql) final {
+    net::StopSwitch& stop_switch = to_.reply->stop_switch();
+    if (stop_switch.is_connected()) stop_switch.set_step(sql.substr(0, kShownSqlBytesMax));
+  }
   bool is_wanted() override { return !gone_.stop_requested() && !is_stopped(); }
   void cut_off() final { to_.reply->cut_body(); }
   bool post(std::move_only_function<void()> work) final {
@@ -34,7 +39,6 @@ class ReadReply : public execution::QuerySink {
  protected:
   // Larger results are sent while they are read.
   static constexpr std::size_t kPieceBytes = net::Outflow::kPieceBytes;
-  static constexpr const char* kStopped = "the statement was stopped";
 
   explicit ReadReply(Recipient to) : to_(std::move(to)) {}
 
@@ -54,6 +58,8 @@ class ReadReply : public execution::QuerySink {
   }
 
  private:
+  static constexpr std::size_t kShownSqlBytesMax = 4096;  // in the list of running requests
+
   const Recipient to_;
   bool is_measured_ = true;
   std::stop_token gone_;  // of the client; empty until leave()
