@@ -117,6 +117,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
       cannot_fail([this] { jobs_.check(store_->database()); }),
       [this] { return open_to_all().with_context(kStore); },
       cannot_fail([this] { export_metrics(); }),
+      cannot_fail([this] { sample_metrics(); }),
       [=, this] { return get_into_cluster(stop_is_wanted).with_context(kCluster); },
       [this] {
         return clear_suspicion(*cluster_, services_->scrubber, clock_, start_stop_.get_token());
@@ -140,6 +141,12 @@ Status Node::prepare_restore() {
     return {};
   }
   return needs_earlier_release("the archived writes ran with another SQLite");
+}
+
+void Node::sample_metrics() {
+  samples_.emplace(api_->node(), posix_file_system(), paths_.directory);
+  // After the last snapshot, which has more need of the free space.
+  teardown_.add(Phase::kThreads, [this] { samples_->save(); });
 }
 
 void Node::export_metrics() {

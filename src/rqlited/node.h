@@ -28,6 +28,7 @@
 #include "rqlited/process_status.h"
 #include "rqlited/profiles.h"
 #include "rqlited/recorded_history.h"
+#include "rqlited/sampled_metrics.h"
 #include "rqlited/scheduled_jobs.h"
 #include "rqlited/services.h"
 #include "rqlited/start/announcements.h"
@@ -134,6 +135,7 @@ class Node final : private Drain::Node {
   Status open_store();
   // Gives clients and other nodes access to the store.
   Status open_to_all();
+  void sample_metrics();
   void export_metrics();
   void finish_start();
   // Compares the databases of all members as soon as there is a scrubber. On any thread.
@@ -208,6 +210,7 @@ class Node final : private Drain::Node {
       restore_context(options_, clock_, connection_, start_stop_.get_token())};
   const monitoring::Backups monitored_backups_{restore_, clock_};
   ExportedMetrics exported_{options_, clock_};
+  std::optional<SampledMetrics> samples_;
   ScheduledJobs jobs_{options_.jobs, options_.vacuum_into_dir, clock_, reload_states_};
   SecondCluster second_cluster_;
 };

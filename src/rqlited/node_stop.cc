@@ -117,6 +117,7 @@ void Node::drain_clients(Nanos timeout) {
   const TimePoint deadline = clock_.now() + timeout + kLastResponseTimeout;
   server_->stop(timeout + kLastResponseTimeout);
   api_->node().websockets().await_closed(deadline - clock_.now());
+  if (samples_) samples_->stop();   // it makes such work
   api_->node().finish_disk_work();  // it refers to the server
   voter_poll_.enter(VoterPoll::Phase::kDrained);
   profiles_.write([this] { return http::metrics_text(api_->node()); });

@@ -16,6 +16,8 @@ constexpr std::array<std::string_view, kCounters> kNames = {
     "executions",
     "leader_not_found",
     "loads",
+    "num_metrics_metadata",
+    "num_metrics_samples",
     "queries",
     "query_stmts_rx",
     "queued_executions",

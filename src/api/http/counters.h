@@ -21,6 +21,8 @@ enum class Counter : std::uint8_t {
   kExecutions,
   kLeaderNotFound,
   kLoads,
+  kMetricsMetadata,
+  kMetricsSamples,
   kQueries,
   kQueryStatements,
   kQueuedExecutions,

@@ -14,6 +14,7 @@
 #include "api/http/upload.h"
 #include "api/monitoring/components.h"
 #include "api/monitoring/disk_usage.h"
+#include "api/monitoring/samples.h"
 #include "api/monitoring/writers.h"
 #include "common/base/clock.h"
 #include "common/base/worker.h"
@@ -173,6 +174,9 @@ class LocalNode {
   [[nodiscard]] net::Handler& api() const { return api_; }
   [[nodiscard]] Users& users() const { return users_; }
   [[nodiscard]] Counters& counters() { return counters_; }
+  // When the counters were 0.
+  [[nodiscard]] WallTime started_at() const { return started_at_; }
+  [[nodiscard]] monitoring::SampleWindow& samples() { return samples_; }
   [[nodiscard]] Activity& activity() { return activity_; }
   [[nodiscard]] net::WebSockets& websockets() { return websockets_; }
   // This node's address for clients or, if another node forwarded the request, for other nodes.
@@ -218,6 +222,8 @@ class LocalNode {
   const RequestMemory memory_{options_.memory};
   net::WebSockets websockets_{options_.websockets};
   Counters counters_;
+  const WallTime started_at_ = clock_.wall_now();
+  monitoring::SampleWindow samples_;
   Activity activity_;
   std::atomic<WallTime> last_backup_{WallTime()};  // the epoch: none
   Worker uploads_{"uploads"};

@@ -11,6 +11,7 @@
 #include "api/http/admin/member_commands.h"
 #include "api/http/admin/membership.h"
 #include "api/http/admin/optimize.h"
+#include "api/http/admin/samples.h"
 #include "api/http/admin/status.h"
 #include "api/http/console.h"
 #include "api/http/history/history.h"
@@ -199,7 +200,7 @@ std::span<const Route> routes() {
       {"/db/queue", false, "GET", {kExecute}, net::kJsonType, {},
        delegated(queue_state),
        takes({"sequence_number node all wait timeout associative blob_array verbatim errors",
-              "pretty"})
+              "samples pretty"})
            .guards({"sequence_number node wait"})},
       {"/db/queue/failed", false, "POST", {kQuery, kExecute}, {}, {},
        delegated(dead_letters),
@@ -288,6 +289,12 @@ std::span<const Route> routes() {
        takes({"key pretty"})},
       {"/metrics", false, "GET", {kStatus}, {}, {},
        local(metrics)},
+      {"/metrics/samples", false, "GET", {kStatus}, net::kJsonType, Counter::kMetricsSamples,
+       local(metrics_samples),
+       takes({"at since key pretty"})},
+      {"/metrics/metadata", false, "GET", {kStatus}, net::kJsonType, Counter::kMetricsMetadata,
+       local(metrics_metadata),
+       takes({"pretty"})},
       {"/nodes", true, "GET", {kStatus}, net::kJsonType, {},
        local(nodes),
        takes({"nonvoters ver timeout pretty"})},

@@ -91,6 +91,9 @@ void add_queue_metrics(MetricsText& text, queue::WriteQueue& queue) {
   text.sample(report.refused_full, "reason=\"full\"");
   text.sample(report.refused_large, "reason=\"too_large\"");
   text.sample(report.refused_stopping, "reason=\"stopping\"");
+  text.counter("rqlite_queue_executed_requests_total",
+               "Queued requests that were executed, with or without an error.",
+               report.executed_requests);
   text.counter("rqlite_queue_failed_requests_total",
                "Queued requests that were executed with at least one error.",
                report.failed_requests);

@@ -29,6 +29,10 @@ std::string_view role_name(raft::Role role) {
 }
 
 // The time since this node last heard from the leader; 0 if it leads itself.
+std::string_view state_name(const replica::Store::Report& report) {
+  return report.shut_down ? "Shutdown" : role_name(report.raft.role);
+}
+
 JsonTree last_contact(const replica::Store::Report& report) {
   if (report.raft.role == raft::Role::kLeader) return 0;
   if (!report.cluster.leader_heard_at) return "never";
@@ -49,7 +53,7 @@ std::string configuration(const replica::Store::Report& report) {
 
 JsonTree raft_status(const replica::Store::Report& report, raft::RaftId self) {
   JsonTree raft;
-  raft["state"] = report.shut_down ? "Shutdown" : role_name(report.raft.role);
+  raft["state"] = state_name(report);
   raft["term"] = report.raft.term.value();
   raft["commit_index"] = report.raft.commit.value();
   raft["applied_index"] = report.applied.value();
@@ -449,12 +453,13 @@ void add_store_counts(CounterMaps& maps, replica::Store& store) {
                       {"num_uncompressed_bytes", report.proposed_bytes}});
 }
 
-void add_store_gauges(CounterMaps& maps, replica::Store& store) {
+std::string_view role_of(replica::Store& store) { return state_name(store.report()); }
+
+void add_store_gauges(CounterMaps& maps, replica::Store& store, const DiskUsage& usage) {
   const replica::Store::Report report = store.report();
   put(maps["raft"], {{"term", report.raft.term.value()},
                      {"commit_index", report.raft.commit.value()},
                      {"applied_index", report.applied.value()}});
-  const DiskUsage usage = read_disk_usage(store, /*with_details=*/true);
   const DiskUsage::Details disk = usage.details.value_or(DiskUsage::Details());
   put(maps["store.files"], {{"database_size", disk.main_bytes},
                             {"wal_size", usage.wal_bytes},

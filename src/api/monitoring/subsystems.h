@@ -26,8 +26,10 @@ void add_store_status(JsonTree& tree, replica::Store& store, const DiskUsage& us
 void add_store_metrics(MetricsText& text, replica::Store& store);
 void add_disk_metrics(MetricsText& text, const DiskUsage& disk);
 void add_store_counts(CounterMaps& maps, replica::Store& store);
-// Those of `raft` and `store.files`. Blocks on the disk.
-void add_store_gauges(CounterMaps& maps, replica::Store& store);
+// Those of `raft` and `store.files`.
+void add_store_gauges(CounterMaps& maps, replica::Store& store, const DiskUsage& usage);
+// The Raft state, such as "Leader".
+std::string_view role_of(replica::Store& store);
 
 // cluster.cc. The status is `mux`, `http.cluster` and the reap timeouts in `store`.
 void add_cluster_status(JsonTree& tree, port::Cluster& cluster);

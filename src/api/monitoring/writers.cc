@@ -42,7 +42,6 @@ constexpr Part kParts[] = {
      "compact_scan_errors compact_write_duration_ms"},
     {"downloader", "download_bytes num_downloads_fail num_downloads_ok"},
     {"http",
-     "num_metrics_metadata num_metrics_samples "
      "queued_executions_failed queued_executions_leadership_lost queued_executions_no_leader "
      "queued_executions_not_leader queued_executions_num_stmts_rx queued_executions_num_stmts_tx "
      "queued_executions_ok queued_executions_retry_limited queued_executions_unknown_error"},

@@ -28,7 +28,8 @@ def requests_for(node):
     yield from [("GET", path) for path in (
         f"/db/query?{QUERY}", f"/db/query?{QUERY}&at={name}", f"/db/sql?{QUERY}", f"/db/undo/{name}",
         "/db/backup", "/db/backup?fmt=sql", f"/db/backup?at={name}", "/db/history", "/db/history/jobs",
-        "/db/queue", "/db/queue/failed", "/status", "/metrics", "/nodes", "/leader", "/slow-query",
+        "/db/queue", "/db/queue/failed", "/status", "/metrics", "/metrics/samples",
+        "/metrics/metadata", "/nodes", "/leader", "/slow-query",
         "/activity", "/readyz", "/licenses", "/debug/vars", "/v2", "/v3", "/health", "/version", "/dump",
         "/console/")]
     yield from [("POST", path) for path in (

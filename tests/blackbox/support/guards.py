@@ -63,6 +63,8 @@ ROUTES = [
     Route("POST", "/snapshot", ["snapshot"], None),
     Route("GET", "/status", ["status"], JSON),
     Route("GET", "/metrics", ["status"], None),
+    Route("GET", "/metrics/samples", ["status"], JSON),
+    Route("GET", "/metrics/metadata", ["status"], JSON),
     Route("GET", "/readyz", ["ready"], None),
     Route("GET", "/readyz?noleader", ["ready"], None),
     Route("POST", "/db/load", ["load"], None),

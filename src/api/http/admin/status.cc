@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -12,6 +14,7 @@
 #include "api/http/request_options.h"
 #include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
+#include "common/base/pause.h"
 #include "common/base/secrets.h"
 #include "common/json/dates.h"
 #include "services/transactions/transactions.h"
@@ -98,6 +101,30 @@ Bytes metrics_text(LocalNode& node, const monitoring::Matches& matches) {
     counters.add_tool_metrics(text);
   }
   return std::move(text).take();
+}
+
+// Reads what only other threads can know, and calls `then` on one of them. Both the disk and the
+// Raft thread, which syncs the log, may hang. Precondition: the node is open.
+void refresh_figures(LocalNode& node, bool with_details,
+                     std::function<void(const monitoring::Matches&)> then) {
+  node.disk().refresh(with_details, [store = node.store(), then = std::move(then)] {
+    if (!store->member().is_leader()) return then(std::nullopt);
+    // Only the Raft thread knows how far the other logs match.
+    std::vector<raft::RaftId> members;
+    const replica::Membership membership = store->member().membership();
+    for (const auto& [id, entry] : membership.entries()) members.push_back(id);
+    store->consensus().matches(std::move(members), then);
+  });
+}
+
+// Responds after refresh_figures(), or without them if that takes too long.
+void send_with_figures(LocalNode& node, std::shared_ptr<net::Reply> reply,
+                       std::function<net::Response(const monitoring::Matches&)> make) {
+  reply->send_after(monitoring::DiskMeter::kPatience, [make] { return make(std::nullopt); });
+  refresh_figures(node, /*with_details=*/false,
+                  [reply = std::move(reply), make = std::move(make)](const auto& matches) {
+                    reply->post([reply, make, matches] { reply->send(make(matches)); });
+                  });
 }
 
 net::Response metrics_response(Bytes text) {
@@ -194,22 +221,9 @@ void status(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> r
 Bytes metrics_text(LocalNode& node) { return metrics_text(node, std::nullopt); }
 
 void metrics(LocalNode& node, net::Request, std::shared_ptr<net::Reply> reply) {
-  replica::Store* store = node.store();
-  if (store == nullptr) return reply->send(metrics_response(metrics_text(node)));
-  // Both the disk and the Raft thread, which syncs the log, may hang.
-  reply->send_after(monitoring::DiskMeter::kPatience,
-                    [&node] { return metrics_response(metrics_text(node)); });
-  const auto answer = [&node, reply](const monitoring::Matches& matches) {
-    reply->post(
-        [&node, reply, matches] { reply->send(metrics_response(metrics_text(node, matches))); });
-  };
-  node.disk().refresh(/*with_details=*/false, [store, answer] {
-    if (!store->member().is_leader()) return answer(std::nullopt);
-    // Only the Raft thread knows how far the other logs match.
-    std::vector<raft::RaftId> members;
-    const replica::Membership membership = store->member().membership();
-    for (const auto& [id, entry] : membership.entries()) members.push_back(id);
-    store->consensus().matches(std::move(members), answer);
+  if (!node.is_open()) return reply->send(metrics_response(metrics_text(node)));
+  send_with_figures(node, std::move(reply), [&node](const monitoring::Matches& matches) {
+    return metrics_response(metrics_text(node, matches));
   });
 }
 
@@ -226,13 +240,43 @@ monitoring::CounterMaps counter_maps(LocalNode& node) {
   return maps;
 }
 
+monitoring::Reading reading_of(LocalNode& node, const monitoring::Matches& matches) {
+  monitoring::CounterMaps maps = counter_maps(node);
+  monitoring::add_store_gauges(maps, *node.store(), node.disk().last());
+  monitoring::Reading reading;
+  reading.add_counters(maps);
+  reading.add_metrics(metrics_text(node, matches));
+  reading.add_role(monitoring::role_of(*node.store()));
+  reading.add_processors(std::thread::hardware_concurrency());
+  return reading;
+}
+
 }  // namespace
 
 monitoring::CounterMaps counters_and_gauges(LocalNode& node) {
   monitoring::CounterMaps maps = counter_maps(node);
   if (node.queue() != nullptr) monitoring::add_queue_gauges(maps, node.queue()->report());
-  if (node.store() != nullptr) monitoring::add_store_gauges(maps, *node.store());
+  if (replica::Store* store = node.store()) {
+    monitoring::add_store_gauges(maps, *store,
+                                 monitoring::read_disk_usage(*store, /*with_details=*/true));
+  }
   return maps;
+}
+
+monitoring::Reading read_for_sample(LocalNode& node) {
+  const Awaited<monitoring::Matches> matches;
+  refresh_figures(node, /*with_details=*/true, matches.taker());
+  return reading_of(node,
+                    matches.wait_for(monitoring::DiskMeter::kPatience).value_or(std::nullopt));
+}
+
+void metrics_metadata(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {
+  if (!node.is_open()) return reply->send(not_open_yet());
+  send_with_figures(node, std::move(reply),
+                    [&node, is_pretty = request.parameters.has("pretty")](const auto& matches) {
+                      return json_response(reading_of(node, matches).metadata().to_json(),
+                                           is_pretty);
+                    });
 }
 
 void debug_vars(LocalNode& node, net::Request request, std::shared_ptr<net::Reply> reply) {

@@ -6,9 +6,11 @@
 
 #include "api/http/queue/queue_owner.h"
 #include "api/http/request_options.h"
+#include "api/monitoring/reading.h"
 #include "api/monitoring/subsystems.h"
 #include "common/base/duration.h"
 #include "common/base/text.h"
+#include "common/json/dates.h"
 #include "common/json/json_tree.h"
 #include "services/queue/write_queue.h"
 #include "storage/replica/database.h"
@@ -193,6 +195,15 @@ JsonTree senders_of(const queue::SenderCounts::Report& report) {
   return tree;
 }
 
+// Adds the queue's part of this node's samples, and the time by the clock that they have.
+Bytes with_samples(Bytes own, LocalNode& node) {
+  JsonMembers samples;
+  samples.add("time", json::date_of_time(node.clock().wall_now()));
+  samples.add_json("values",
+                   monitoring::to_json(node.samples().since(), {&monitoring::kQueueSection, 1}));
+  return own.insert(own.size() - 1, ",\"samples\":" + samples.to_json());
+}
+
 Bytes own_queue_json(LocalNode& node) {
   queue::WriteQueue& queue = *node.queue();
   const queue::Report report = shown_report(node);
@@ -238,9 +249,12 @@ void whole_queue(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
                      is_pretty = request.parameters.has("pretty")](const Bytes& json) {
     reply->send(with_node(json_response(json, is_pretty), node));
   };
-  if (!asks_all) return send(own_queue_json(node));
-  ask_other_nodes(node, request, "", kQueueStateTimeout,
-                  [send, own = own_queue_json(node)](const NodeResponses& others) {
+  const bool wants_samples = request.parameters.has("samples");
+  Bytes own = own_queue_json(node);
+  if (wants_samples) own = with_samples(std::move(own), node);
+  if (!asks_all) return send(own);
+  ask_other_nodes(node, request, wants_samples ? "samples" : "", kQueueStateTimeout,
+                  [send, own = std::move(own)](const NodeResponses& others) {
                     send(with_other_nodes(own, others));
                   });
 }

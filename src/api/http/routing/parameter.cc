@@ -76,6 +76,7 @@ constexpr auto kOtherParameters = std::to_array<Parameter>({
     {"redirect", kSwitch},
     {"results", kSwitch},
     {"retries", kInteger},
+    {"samples", kSwitch},
     {"script", kSwitch},
     {"sequence_number"},
     {"session", kSwitch},
