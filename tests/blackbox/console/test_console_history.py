@@ -189,3 +189,16 @@ def test_missing_permission_keeps_the_password(home, start_guarded):
         browser.wait_for("There are no tables to show")
     finally:
         browser.stop()
+
+
+def test_copy_is_not_called_an_undo(page, shared):
+    browser = page()
+    mistake = write(shared, "DELETE FROM customers")
+    browser.click("History")
+    browser.type("#undo [name=write]", mistake)
+    browser.type("#undo [name=copy]", "customers")
+    browser.click("Preview")
+    browser.click("Make the copy")
+    browser.run("document.getElementById('agree').click()")
+    browser.wait_for(f"3 rows into customers_before_{mistake}. Nothing is undone.", "#undo-result")
+    assert browser.text("#undo-result").startswith("Copied") and customers(shared) == []

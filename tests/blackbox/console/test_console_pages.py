@@ -4,12 +4,11 @@ import json
 
 import pytest
 
-import long_writes
-from console import NEEDS_BROWSER, copied, many_tables
+from console import NEEDS_BROWSER, copied, focused, is_in_view, many_tables
 from guards import basic, user
+from long_writes import counting
 from members import TABLE
 from node import eventually
-from queues import in_background
 from storages import directory, wait_until_stored
 
 pytestmark = NEEDS_BROWSER
@@ -253,7 +252,8 @@ def test_queue_page_resends_and_discards_dead_letters(page, shared):
     assert shared.client.column("SELECT v FROM ghosts") == values[:1]
     shared.client.queue(["INSERT INTO late VALUES(1)"])
     shared.client.must("CREATE TABLE late(v)")
-    browser.click("Resend all")
+    browser.click("Resend all…")
+    browser.click("Resend them")
     browser.wait_for("1 request stored")
     assert shared.client.column("SELECT v FROM late") == [1]
 
@@ -312,7 +312,7 @@ def test_a_missing_permission_is_named(browser, start_guarded):
     browser.send_headers(basic("ann", "pw"))
     try:
         browser.open(f"http://{node.address}/console/#status")
-        browser.wait_for("it needs the permission status", "#trouble")
+        browser.wait_for("it needs the permission status", "#status")
         browser.click("Backup")
         browser.click("Save a backup")
         browser.wait_for("it needs the permission backup", "#backup-trouble")
@@ -329,33 +329,6 @@ def test_a_missing_permission_is_named(browser, start_guarded):
     finally:
         browser.send_headers({})
         browser.errors()  # the browser takes note of each refusal
-
-
-# Activity.
-
-def test_running_read_shows_plan_and_can_be_stopped(page, shared):
-    browser = page(tab="activity")
-    browser.wait_for("No request runs on this node.")
-    endless = "WITH n AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT count(*) FROM n, orders WHERE id = ?"
-    shared.client.must("INSERT INTO orders VALUES(1, 1)")
-    reader, replies = in_background(lambda: shared.new_client().query([[endless, 1]]))
-    browser.wait_for(endless, "#running")
-    browser.click("Show the plan")
-    browser.wait_for("SEARCH orders USING INTEGER PRIMARY KEY", "#running .plan")
-    browser.click("Stop")
-    browser.wait_for("No request runs on this node.")
-    reader.join()
-    assert "was stopped" in replies[0].text
-    browser.wait_for(endless, "#slowest")
-
-
-def test_long_write_is_one_row_that_stops_it(page, shared):
-    browser = page(TABLE, tab="activity")
-    reply = long_writes.begin(shared, [long_writes.ENDLESS])
-    browser.wait_for("127.0.0.1, all other writes wait for it", "#running")
-    assert browser.run("return document.querySelectorAll('#running > li').length") == 1
-    browser.click("Stop")
-    assert long_writes.CANCELLED in reply.result().text
 
 
 # Schema.
@@ -397,6 +370,44 @@ def test_schema_page_shows_tables_and_columns(page, shared):
     eventually(lambda: browser.texts("summary .count") == ["1 row", "cannot be read"])
 
 
+def test_schema_page_lists_all_that_belongs_to_a_table_or_view(page):
+    browser = page("""CREATE TABLE Orders(a UNIQUE, b, c, UNIQUE(c, b)); CREATE VIEW v AS SELECT 1;
+        CREATE TRIGGER noted AFTER INSERT ON orders BEGIN SELECT 1; END;
+        CREATE TRIGGER instead_of INSTEAD OF INSERT ON v BEGIN SELECT 1; END""", "schema")
+    browser.wait_for("Orders", "#objects")
+    browser.run("document.querySelector('#objects summary').focus()")
+    browser.press("Enter")
+    eventually(lambda: browser.texts(".relatives li") == ["unique (a)", "unique (c, b)", "trigger noted"])
+    assert focused(browser) == "Orders"
+    browser.click("Views")
+    browser.reload()
+    browser.click("v")
+    eventually(lambda: browser.texts(".relatives li") == ["trigger instead_of"])
+
+
+def test_error_at_the_end_of_a_long_schema_is_seen(page, shared):
+    browser = page(many_tables(60), "schema")
+    browser.click("t59")
+    browser.click("Drop this table")
+    shared.client.must("DROP TABLE t59")
+    browser.click("Drop")
+    browser.wait_for("no such table", "#schema-trouble")
+    assert browser.run("return scrollY") > 0 and is_in_view(browser, "#schema-trouble")
+
+
+def test_counting_ends_with_a_refresh_and_with_the_page(page, shared):
+    def scans():
+        return [each["id"] for each in shared.client.send("GET", "/activity").json["running"]]
+
+    browser = page(f"CREATE VIEW slow AS {counting()}", "schema?kind=view")
+    browser.click("count rows")
+    [first] = eventually(scans)
+    browser.click("Refresh")
+    eventually(lambda: len(now := scans()) == 1 and now != [first])
+    browser.click("Backup")
+    eventually(lambda: scans() == [])
+
+
 # Backup and restore.
 
 def test_backup_page_saves_and_restores(page, browser, shared):
@@ -421,6 +432,34 @@ def test_backup_page_saves_and_restores(page, browser, shared):
     assert shared.client.value("SELECT count(*) FROM customers") == 3
     text.write_text("CREATE TABLE")
     restore(browser, text, "SQL text", "#restore-trouble", "incomplete input")
+
+
+def test_backup_of_a_misspelt_table_is_an_error(page):
+    browser = page(tab="backup")
+    browser.click("SQL text")
+    browser.type("#tables", "ordrs")
+    browser.click("Save a backup")
+    browser.wait_for("no such table or view: ordrs", "#backup-trouble")
+    browser.errors()  # the browser takes note of each refusal
+
+
+def test_file_that_is_no_whole_backup_is_refused_with_the_cause(page, shared, home):
+    browser = page(tab="restore")
+    dump = shared.client.send("GET", "/db/backup?fmt=sql").body
+    page("CREATE TABLE t(a); DROP TABLE t", "restore")
+    for name, content, cause in [("empty.db", b"", "is empty"), ("zeros.db", bytes(4096), "is neither"),
+                                 ("cat.png", b"\x89PNG\r\n\x1a\n\0\0", "is neither")]:
+        (home / name).write_bytes(content)
+        browser.type("#file", str(home / name))
+        browser.wait_for(f"{name} {cause}", "#restore-trouble")
+    for name, content, cause in [("line.sql", dump.splitlines()[0], "there is nothing to load"),
+                                 ("half.sql", dump[:len(dump) // 2], "half.sql is cut off")]:
+        (home / name).write_bytes(content)
+        restore(browser, home / name, name, "#restore-trouble", cause)
+    assert shared.client.rows("SELECT * FROM sqlite_schema") == []
+    for body in (b"", bytes(4096), dump.splitlines()[0]):
+        assert shared.client.send("POST", "/db/load", body).status == 400
+    browser.errors()
 
 
 def restore(browser, path, method, place="#progress", outcome="Done."):

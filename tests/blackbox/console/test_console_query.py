@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from console import NEEDS_BROWSER, copied
 from node import eventually
 
@@ -88,7 +90,8 @@ def test_each_statement_has_a_result(page, shared):
         SELECT b FROM t; SELECT c; SELECT count(*) AS n FROM t""")
     assert browser.texts(".outcome h2")[2:] == ["SELECT b FROM t;", "SELECT c;",
                                                 "SELECT count(*) AS n FROM t"]
-    assert browser.texts(".outcome td") == [";", "1"]
+    assert browser.texts(".outcome td") == [";"]
+    assert "Not executed" in browser.texts(".outcome")[-1]
     assert browser.texts(".outcome .error") == ["no such column: c"]
     assert browser.text("#query-trouble") == "1 of 5 statements failed."
     assert shared.client.value("SELECT count(*) FROM sqlite_master WHERE type = 'trigger'") == 1
@@ -226,10 +229,8 @@ def test_saved_result_has_all_rows(page):
     assert len(browser.texts("#result tbody tr")) == 2000
     browser.click("Save as CSV")
     browser.click("Save as JSON")
-    table, tree = browser.downloads / "result.csv", browser.downloads / "result.json"
-    eventually(lambda: all(each.exists() and each.stat().st_size > 0 for each in (table, tree)))
-    assert table.read_text().split() == ["i", *map(str, range(1, 30001))]
-    assert json.loads(tree.read_text())["values"][-1] == [30000]
+    assert browser.downloaded("result.csv").decode("utf-8-sig").split() == ["i", *map(str, range(1, 30001))]
+    assert json.loads(browser.downloaded("result.json"))["values"][-1] == [30000]
 
 
 def test_script_with_a_syntax_error_or_a_terminator_line_is_refused(page, shared):
@@ -269,3 +270,26 @@ def test_preview_tries_no_other_route_on_an_earlier_release(page, shared):
     browser.click("Preview")
     browser.wait_for("Nothing was run")
     assert shared.client.value("SELECT count(*) FROM customers") == 3
+
+
+@pytest.mark.parametrize("button", ["Run", "Live"])
+def test_open_in_query_leaves_no_result_of_an_earlier_statement(page, button):
+    browser = page(tab="query")
+    browser.type("#sql", "SELECT 'earlier'")
+    browser.click(button)
+    browser.wait_for("1 row", "#result")
+    browser.click("Data")
+    browser.click("Open in Query")
+    browser.wait_for("Query", "nav a[aria-current]")
+    assert browser.text("#result") == "" and browser.texts("#query .live :checked") == []
+    browser.click("Run")
+    browser.click("Save as CSV")
+    assert browser.downloaded("result.csv").decode().startswith("\ufeffid,name,age\r\n1,Ada,")
+
+
+def test_result_names_its_statement_once_the_editor_has_another(page):
+    browser = page(tab="query")
+    run(browser, "SELECT 12")
+    assert browser.texts("#result-source:not([hidden])") == []
+    browser.press("Backspace")
+    browser.wait_for("This is the result of SELECT 12", "#query")

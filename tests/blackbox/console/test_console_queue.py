@@ -136,3 +136,45 @@ def test_letter_that_writes_to_two_tables_takes_no_other_group_with_it(browser, 
     click(browser, "table=t&error=no such table: late", "Discard…")
     browser.wait_for("These letters also write to other tables")
     assert letters(fleet) == ["root", "root"]
+
+
+def test_double_click_discards_once_and_reports_the_real_count(browser, fleet):
+    for node in fleet:
+        send(node, "good", "t", {"v": "bad"})
+    eventually(lambda: counts(browser) == [2])
+    browser.double_click("[data-group] button:nth-child(3)")
+    browser.click("Discard them")
+    eventually(lambda: counts(browser) == [])
+    assert browser.text("#letter-outcome") == "2 dead letters discarded."
+
+
+def test_discard_says_what_went_and_what_remains_on_a_node_that_is_down(browser, fleet):
+    for node in (fleet[0], fleet[0], fleet[1]):
+        send(node, "good", "t", {"v": "bad"})
+    eventually(lambda: counts(browser) == [3])
+    click(browser, "'bad'", "Discard…")
+    browser.wait_for("3 dead letters", "dialog[open]")
+    fleet[1].kill()
+    browser.click("Discard them")
+    browser.wait_for("2 dead letters discarded.\nUp to 1 letter of node 2 remain", "#letter-trouble")
+    assert letters(fleet[:1]) == []
+
+
+def test_error_of_many_devices_is_one_group(browser, start_guarded):
+    names = [f"device-{n}" for n in range(30)]
+    node = start_guarded(user("root", "all"), *(user(name, "execute") for name in names))
+    node.client.send("POST", "/db/execute", ["CREATE TABLE t(v)"], ROOT)
+    for name in names:
+        send(node, name, "t", {"x": 1})
+    node.client.send("POST", "/db/execute", ["ALTER TABLE t ADD COLUMN x"], ROOT)
+    browser.send_headers(ROOT)
+    try:
+        browser.open(f"http://{node.address}/console/#queue")
+        error = "table t has no column named x"
+        eventually(lambda: groups(browser) == [["all users", "t", error, "30", "30"]])
+        browser.click("Resend…")
+        browser.click("Resend them")
+        browser.wait_for("30 requests stored")
+    finally:
+        browser.open("about:blank")
+        browser.send_headers({})

@@ -3,10 +3,15 @@
 import json
 import os
 import subprocess
+import time
+from pathlib import Path
+
+import pytest
 
 from agent_recipes import TELEGRAF
 from console import NEEDS_BROWSER, copied
 from data_page import DataPage, link
+from fakes.history_proxy import write
 from guards import basic, user
 from node import eventually
 
@@ -47,6 +52,38 @@ def test_empty_database_leads_to_a_live_chart(page, home):
     eventually(lambda: legend(browser) == ["a\n21.5"])
     enter(line.replace("21.5", "19.123456").replace('"a"', '"b"'), home)
     eventually(lambda: legend(browser) == ["a\n21.5", "b\n19.12"])
+
+
+def test_mistake_in_the_command_points_to_its_dead_letter(page, home):
+    browser = page("CREATE TABLE t(a); DROP TABLE t", tab="")
+    browser.click("Create the sample table")
+    enter(copied(browser, "Copy").replace("celsius", "celcius"), home)
+    browser.wait_for("1 queued row could not be stored: table readings has no column named celcius", "#data")
+    browser.click("See the dead letters")
+    browser.click("Discard")
+    browser.click("Discard it")
+    browser.wait_for("is discarded")
+
+
+def test_delete_from_the_sample_table_can_be_undone_after_more_rows(page, shared):
+    browser = page("CREATE TABLE t(a); DROP TABLE t", tab="")
+    browser.click("Create the sample table")
+    browser.wait_for("There are no rows yet")
+    rows = "INSERT INTO readings(celsius) VALUES(1), (2), (3)"
+    shared.client.must(rows)
+    mistake = write(shared, "DELETE FROM readings")
+    shared.client.must(rows)
+    assert shared.client.send("POST", f"/db/undo/{mistake}").json["restored"] == 3
+
+
+def test_command_for_the_fleets_table_stores_a_plausible_row(page, shared, home):
+    schema = (Path(__file__).parents[3] / "examples/fleet/schema.sql").read_text().split("-- Devices have")[0]
+    browser = page(f"{schema} INSERT INTO readings(device, time) VALUES('a', 1767225600)",
+                   tab=f"{link('readings')}&send")
+    enter(copied(browser, "Copy"), home)
+    sent = "SELECT device, time, id, celsius FROM readings WHERE seq > 1"
+    rows = eventually(lambda: shared.client.rows(sent))
+    assert rows == [["device-1", pytest.approx(time.time(), abs=600), 1, 21.5]]
 
 
 def test_names_stay_text_in_the_command(page, shared, home):
@@ -126,7 +163,7 @@ def test_telegraf_field_is_charted_by_host(page):
     eventually(lambda: legend(browser))
     assert "seq" not in browser.run("return document.querySelector('[aria-label=Value]').value")
     grid.choose("Value", "used_percent")
-    assert legend(browser) == ["web-1\n49.9", "web-2\n69.9"]
+    eventually(lambda: legend(browser) == ["web-1\n49.9", "web-2\n69.9"])
     grid.filter("name", "=", "mem")
     eventually(lambda: "200 rows" in browser.text("#data-count"))
     assert legend(browser) == ["web-1\n49.9", "web-2\n69.9"], "a filter keeps the choice"
@@ -158,5 +195,6 @@ def test_suggested_split_follows_the_filter(page):
     grid.filter("host", "=", "web-1")
     eventually(lambda: "200 rows" in browser.text("#data-count"))
     grid.choose("Value", "used")
-    browser.run("history.back()")
+    eventually(lambda: legend(browser) == ["mem\n5"])
+    grid.click("×")
     eventually(lambda: legend(browser) == ["web-1\n5", "web-2\n5"])

@@ -154,6 +154,15 @@ class Browser:
         """What the body of a function in JavaScript returns."""
         return self._call("POST", "/execute/sync", script=script, args=arguments)
 
+    def downloaded(self, name):
+        """The content of a file that the page has saved. It is then deleted, so that the name is free."""
+        path = self.downloads / name
+        # The browser creates an empty file first.
+        eventually(lambda: path.exists() and path.stat().st_size > 0)
+        content = path.read_bytes()
+        path.unlink()
+        return content
+
     def screenshot(self, path):
         Path(path).write_bytes(base64.b64decode(self._call("GET", "/screenshot")))
 
@@ -181,7 +190,8 @@ class Chromium(Browser):
         # For a refused request it would open a window that asks for a login, which nobody can close here.
         options = {"binary": shutil.which("chromium"), "args": flags,
                    "localState": {"auth.basic_over_http_enabled": self._keeps_passwords}}
-        return {"browserName": "chrome", "goog:chromeOptions": options,
+        # The tests' certificates are from an authority of their own.
+        return {"browserName": "chrome", "goog:chromeOptions": options, "acceptInsecureCerts": True,
                 "goog:loggingPrefs": {"browser": "ALL"}}
 
     def _devtools(self, command, **parameters):

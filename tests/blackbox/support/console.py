@@ -58,3 +58,13 @@ def copied(browser, button):
     browser.click(button)
     browser.wait_for("Copied")
     return browser.run("return window.copied")
+
+
+def is_in_view(browser, selector):
+    return browser.run("const {top, bottom} = document.querySelector(arguments[0]).getBoundingClientRect();"
+                       "return top >= 0 && top < bottom && bottom <= innerHeight", selector)
+
+
+def focused(browser):
+    """The text of the element with the focus, or "BODY"."""
+    return browser.run("const e = document.activeElement; return e === document.body ? 'BODY' : e.innerText")

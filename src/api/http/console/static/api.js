@@ -4,7 +4,8 @@
 export const apiUrl = (path) => `..${path}`;
 
 const PERMISSIONS = {
-  "/status": "status", "/nodes": "status", "/metrics": "status", "/activity": "leader-ops",
+  "/status": "status", "/nodes": "status", "/metrics": "status", "/metrics/samples": "status",
+  "/activity": "leader-ops",
   "/db/query": "query", "/db/sql": "query", "/db/request": "query and execute",
   "/db/script": "query and execute", "/db/queue": "execute", "/db/queue/failed": "query and execute",
   "/db/dry-run": "query and execute", "/db/history": "history", "/db/history/jobs": "history",
@@ -26,11 +27,13 @@ const IN_PLAIN_ENGLISH = [
 export const HEADERS = {"X-Rqlite-Console": "1"};
 
 // What went wrong with a request. `status` is 0 if no response came, and 401 for a missing permission.
+// `text` is the body of the response.
 export class Failure extends Error {
   constructor(path, code, text) {
     const status = code === 403 && !text ? 401 : code;
     super(explain(path, status, text));
     this.status = status;
+    this.text = text;
   }
 }
 

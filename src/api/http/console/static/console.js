@@ -4,9 +4,10 @@ import {startActivity} from "./activity.js";
 import {startBackup} from "./backup.js";
 import {startData} from "./data.js";
 import {canReadCatalog} from "./data_catalog.js";
+import {outage} from "./health.js";
 import {startHistory} from "./history.js";
 import {byId} from "./page.js";
-import {openLink, startQuery} from "./query.js";
+import {startQuery} from "./query.js";
 import {startQueue} from "./queue.js";
 import {startRestore} from "./restore.js";
 import {startSchema} from "./schema.js";
@@ -26,7 +27,7 @@ function startTheme() {
   });
 }
 
-// `open` has what to do when a page is opened, by its name.
+// `open` has what to do with the parameters of its URL when a page is opened, by its name.
 function startPages(open) {
   const show = async () => {
     const {hash} = location;
@@ -42,20 +43,18 @@ function startPages(open) {
       else link.removeAttribute("aria-current");
     }
     if (wasHidden) scrollTo(0, 0);  // the browser does not go to a section that was hidden
-    open[page]?.(page === "data" ? parameters : undefined);
-    if (page === "query" && parameters) {
-      openLink(parameters);
-      history.replaceState(null, "", "#query");  // or a reload would undo what was typed since
-    }
+    open[page]?.(page === wanted ? parameters : undefined);
   };
   addEventListener("hashchange", show);
+  // These pages do not poll, so they would keep their old values, or their error.
+  outage.addEventListener("end", () => {
+    if (["data", "schema", "history"].some((page) => !byId(page).hidden)) show();
+  });
   show();
 }
 
 startTheme();
-startStatus();
-startQuery();
 startBackup();
 startRestore();
-startPages({data: startData(), schema: startSchema(), activity: startActivity(), queue: startQueue(),
-            history: startHistory()});
+startPages({data: startData(), status: startStatus(), query: startQuery(), activity: startActivity(),
+            queue: startQueue(), schema: startSchema(), history: startHistory()});

@@ -4,7 +4,7 @@
 // data_sql.js, data_select.js and data_write.js build statements, without DOM or network. data_catalog.js,
 // data_rows.js and data_save.js send them. data_stage.js holds unsaved changes. Most others draw one part.
 
-import {runOne} from "./api.js";
+import {run, runOne} from "./api.js";
 import {SaveBar} from "./data_bar.js";
 import {readCatalog, readTable} from "./data_catalog.js";
 import {troubleLine} from "./data_dialog.js";
@@ -13,14 +13,19 @@ import {TableList} from "./data_list.js";
 import {inRememberedOrder} from "./data_newest.js";
 import {goTo, linkTo, placeOf} from "./data_place.js";
 import {pageOf, readPage} from "./data_rows.js";
-import {selectChart, selectPage} from "./data_select.js";
+import {selectPage} from "./data_select.js";
 import {firstSteps} from "./data_send.js";
 import {stage} from "./data_stage.js";
+import {parseAge} from "./data_time.js";
 import {TableView} from "./data_view.js";
 import {LiveSwitch} from "./live.js";
 import {attempt, button, byId, element, showError} from "./page.js";
+import {pause} from "./poll.js";
 
 /** @import {Entry} from "./data_catalog.js" */
+
+const MOVES_EVERY_MS = 5000;
+const REST_FACTOR = 10; // times as long as the last read took
 
 const section = /** @type {HTMLElement} */ (byId("data"));
 const tab = /** @type {HTMLAnchorElement} */ (document.querySelector('nav a[href="#data"]'));
@@ -51,6 +56,27 @@ function showLiveReply({error, results: [result] = []}) {
   if (view?.isEmpty && result.values?.length && (view.place.chart || view.place.json)) load();
   else if (view?.place.chart) view.showChart(result);
   else view?.show(pageOf(view.table, view.place, result), loading.signal);
+}
+
+/** @param {import("./data_place.js").Place} place */
+const movesWithClock = ({chart, range, filters}) =>
+  (chart && range) || filters.some(({isTime, value}) => isTime && parseAge(value.text) !== undefined);
+
+/**
+ * Runs the statement again and again. Live would not do: no write happens when a row becomes too old.
+ * @param {import("./data_sql.js").Sql} statement @param {number} tookMs @param {AbortSignal} signal
+ */
+async function followClock(statement, tookMs, signal) {
+  for (;;) {
+    await pause(Math.max(MOVES_EVERY_MS, REST_FACTOR * tookMs));
+    if (signal.aborted) return;
+    if (document.hidden) continue;
+    const began = Date.now();
+    const reply = await run("/db/query", [statement], {signal}).catch(({message}) => ({error: message}));
+    if (signal.aborted) return;
+    tookMs = Date.now() - began;
+    await attempt(liveTrouble, showLiveReply)(reply);
+  }
 }
 
 /**
@@ -120,7 +146,8 @@ async function show(signal) {
     // A refresh keeps the view, with its current cell, its selection and an open editor.
     const isSame = JSON.stringify([view?.table, view?.place]) === JSON.stringify([table, place]);
     next = view && isSame ? view : new TableView(table, place, trouble, stored);
-    const statement = (place.chart ? selectChart : selectPage)(table, place);
+    const statement = isRead && place.chart ? await next.chart.prepare(signal) : selectPage(table, place);
+    const began = Date.now();
     if (isRead && place.chart) {
       const result = await runOne("/db/query", statement, {signal});
       present(next);
@@ -129,7 +156,9 @@ async function show(signal) {
       present(next, isRead ? await readPage(table, place, signal) : {rows: []});
     }
     live.isOn = Boolean(place.live);
-    if (isRead) live.follow([statement]);
+    if (!isRead) return;
+    live.follow([statement]);
+    if (movesWithClock(place)) followClock(statement, Date.now() - began, signal);
   } catch (error) {
     if (signal.aborted) return;
     if (next)

@@ -4,14 +4,14 @@
 // value of the wrong kind would match all rows or none.
 
 import {NULL_TESTS, ORDERINGS, PATTERNS} from "./data_select.js";
-import {inUnit, isNamedLikeTime, isOtherTime, parseDate} from "./data_time.js";
+import {inUnit, isNamedLikeTime, isOtherTime, parseAge, parseDate} from "./data_time.js";
 import {booleanIn, guessType, isNumeric, NULL, parse} from "./data_value.js";
 
 /** @import {Column, Content} from "./data_catalog.js" */
-/** @typedef {import("./data_value.js").Value & {isDate?: boolean}} Value */
+/** @typedef {import("./data_value.js").Value & {isDate?: boolean, isTime?: boolean}} Value */
 
 const AS_TEXT = "To compare it as text, put it in single quotes.";
-const ENTER_DATE = "Enter a date such as 2025-01-01 or 2025-01-01 12:00";
+const ENTER_DATE = "Enter a date such as 2025-01-01 or 2025-01-01 12:00, or an age such as 5m";
 
 /** @param {Content} content @param {number} milliseconds */
 function timeFor({units, text}, milliseconds) {
@@ -83,6 +83,15 @@ export async function filterValue(column, operator, text, readContent) {
   if (quoted !== undefined) return parse(x ? "blob" : "text", quoted.replaceAll("''", "'"));
   if (text.trim() === "NULL") throw new Error(`Choose “is NULL” or “is not NULL”. ${AS_TEXT}`);
   const content = await readContent();
+  const isEmpty = !content.hasNumbers && content.text === null;
+  const holdsTimes = content.units.length > 0 || parseDate(content.text ?? "") !== undefined;
+  const time = {...parse("text", text.trim()), isTime: true};
+  if (parseAge(text) !== undefined && isNamedLikeTime(column) && (holdsTimes || isEmpty)) {
+    if (operator === "≠") throw new Error("Compare an age with ≥ for newer rows, or with < for older ones.");
+    return time;
+  }
+  // The first row will show in which form the column holds times.
+  if (isEmpty && parseDate(text) !== undefined) return time;
   const isDay = parseDate(text) !== undefined && !text.includes(":");
   if (isDay && !ORDERINGS.includes(operator) && hasTimesOfDay(content)) {
     throw new Error("This column holds times, and a day has many. Add the time, or compare with ≥ and <.");

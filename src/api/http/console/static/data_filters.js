@@ -5,7 +5,7 @@ import {filterValue} from "./data_filter_value.js";
 import {firstPage, goTo} from "./data_place.js";
 import {readContent} from "./data_rows.js";
 import {NULL_TESTS, OPERATORS} from "./data_select.js";
-import {timeText} from "./data_time.js";
+import {isNamedLikeTime, parseAge, timeText} from "./data_time.js";
 import {literal} from "./data_value.js";
 import {attempt, button, element} from "./page.js";
 
@@ -29,12 +29,18 @@ function searchView(place) {
   return input;
 }
 
+/** @param {Table} table @param {Filter} filter */
+function describeValue({columns}, {name, value, isTime}) {
+  if (isTime && parseAge(value.text) !== undefined) return `${value.text} ago`;
+  const time = isTime ? value.text : timeText(columns.find((each) => each.name === name), value);
+  if (!time) return literal(value);
+  return /(Z|UTC|[+-]\d\d:\d\d)$/.test(time) ? time : `${time} UTC`;
+}
+
 /** @param {Table} table @param {Place} place @param {Filter} filter */
-function chip({columns}, place, filter) {
-  const {name, operator, value} = filter;
-  const column = columns.find((each) => each.name === name);
-  const shown = timeText(column, value) ?? literal(value);
-  const text = `${name} ${operator}${NULL_TESTS.includes(operator) ? "" : ` ${shown}`}`;
+function chip(table, place, filter) {
+  const {name, operator} = filter;
+  const text = `${name} ${operator}${NULL_TESTS.includes(operator) ? "" : ` ${describeValue(table, filter)}`}`;
   const remove = () => goTo({...firstPage(place), filters: place.filters.filter((each) => each !== filter)});
   return element(
     "span",
@@ -57,7 +63,6 @@ export function filtersView(table, place, trouble) {
   const operator = select("Comparison", OPERATORS);
   const input = element("input", {
     "aria-label": "Value",
-    placeholder: "value",
     autocapitalize: "off",
     "data-focus": "filter",
   });
@@ -65,7 +70,9 @@ export function filtersView(table, place, trouble) {
     input.disabled = NULL_TESTS.includes(operator.value);
   };
   const suggest = () => {
-    operator.value = columns[column.selectedIndex].affinity === "text" ? "contains" : "=";
+    const isTime = isNamedLikeTime(columns[column.selectedIndex]);
+    operator.value = isTime ? "≥" : "=";
+    input.placeholder = isTime ? "5m, or a date in UTC" : "value";
     showInput();
   };
   column.selectedIndex = Math.max(
@@ -79,8 +86,10 @@ export function filtersView(table, place, trouble) {
     const chosen = columns[column.selectedIndex];
     const {hash} = location;
     const read = () => readContent(table, chosen);
-    const {isDate, ...value} = await filterValue(chosen, operator.value, input.value, read);
-    const filter = {name: chosen.name, operator: operator.value, value, isDate};
+    const {isDate, isTime, ...value} = await filterValue(chosen, operator.value, input.value, read);
+    // No row has exactly an age, so the user means the rows since then.
+    const isSince = isTime && operator.value === "=" && parseAge(value.text) !== undefined;
+    const filter = {name: chosen.name, operator: isSince ? "≥" : operator.value, value, isDate, isTime};
     if (location.hash !== hash) return; // the user has gone on meanwhile
     goTo({...firstPage(place), filters: [...place.filters, filter]});
   });

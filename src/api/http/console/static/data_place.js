@@ -1,12 +1,19 @@
 // @ts-check
 // What the Data page shows, and its form in the URL. Anyone can write a link, so all of it is checked.
 
+import {choiceOf, parametersOf} from "./chart_choice.js";
+import {TIME_RANGES} from "./data_buckets.js";
 import {OPERATORS} from "./data_select.js";
 import {parse} from "./data_value.js";
 
 /** @import {Value} from "./data_value.js" */
 /**
- * @typedef {{name: string, operator: string, value: Value, isDate?: boolean}} Filter
+ * @typedef {object} Filter
+ * @property {string} name
+ * @property {string} operator
+ * @property {Value} value
+ * @property {boolean} [isDate] the value is a date, and the column holds dates as text
+ * @property {boolean} [isTime] the value is an age or a date, for a column with times in any form
  *
  * @typedef {object} Place
  * @property {string} [table]
@@ -20,6 +27,8 @@ import {parse} from "./data_value.js";
  * @property {boolean} [live]
  * @property {boolean} [json] the members of JSON objects are columns
  * @property {boolean} [chart] in place of the grid
+ * @property {import("./chart_choice.js").Choice} [choice] for the chart
+ * @property {string} [range] a key of `TIME_RANGES`: the chart shows that time, and not the newest rows
  * @property {boolean} [send] the command that sends a row is shown
  */
 
@@ -39,15 +48,17 @@ function valueOf(token) {
 export function linkTo(place) {
   const query = new URLSearchParams();
   if (place.table !== undefined) query.set("table", place.table);
-  for (const {name, operator, value, isDate} of place.filters) {
+  for (const {name, operator, value, isDate, isTime} of place.filters) {
     query.append("where", name);
     query.append("op", operator);
-    query.append("value", isDate ? `date.${value.text}` : tokenOf(value));
+    query.append("value", isDate || isTime ? `${isDate ? "date" : "time"}.${value.text}` : tokenOf(value));
   }
   if (place.search) query.set("search", place.search);
   if (place.sort !== undefined) query.set("sort", place.sort);
   for (const value of place.cursor ?? []) query.append("from", tokenOf(value));
   if (place.offset) query.set("offset", String(place.offset));
+  for (const [name, value] of parametersOf(place.choice ?? {})) query.append(name, value);
+  if (place.range) query.set("range", place.range);
   return `#data?${[query, ...SWITCHES.filter((name) => place[name])].join("&")}`;
 }
 
@@ -58,11 +69,16 @@ export function placeOf(parameters) {
     const operator = query.getAll("op")[i];
     if (!OPERATORS.includes(operator)) throw new Error("This link has an invalid filter.");
     const token = query.getAll("value")[i] ?? "";
-    return {name, operator, value: valueOf(token.replace(/^date/, "text")), isDate: token.startsWith("date")};
+    const value = valueOf(token.replace(/^(date|time)/, "text"));
+    return {name, operator, value, isDate: token.startsWith("date"), isTime: token.startsWith("time")};
   });
   const offset = Number(query.get("offset"));
   if (!Number.isSafeInteger(offset) || offset < 0) throw new Error("This link has an invalid offset.");
+  const range = query.get("range") ?? undefined;
+  if (range && !Object.hasOwn(TIME_RANGES, range)) throw new Error("This link has an invalid range.");
   return {
+    choice: choiceOf(query),
+    range,
     table: query.get("table") ?? undefined,
     filters,
     search: query.get("search") ?? undefined,

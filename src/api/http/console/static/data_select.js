@@ -6,7 +6,7 @@
 
 import {quoted} from "./api.js";
 import {all, bound, columnOf, encoded, hasKey, holds, inline, join, PREFIX_BYTES, source, sql} from "./data_sql.js";
-import {RANGES, timeSql} from "./data_time.js";
+import {inUnitSql, parseAge, parseDate, RANGES, secondsSql, timeSql} from "./data_time.js";
 import {isNumeric, valueIn} from "./data_value.js";
 
 /** @import {Table, Term} from "./data_catalog.js" */
@@ -51,11 +51,50 @@ function dateCondition(column, operator, date, isDay) {
   return all([...bounds, sql`${time} ${COMPARISONS[operator]} julianday(${date})`]);
 }
 
+/** @typedef {import("./data_time.js").Unit | "text"} TimeForm */
+
+/**
+ * The seconds since 1970 of a column's times. Without a form, each value shows its own.
+ * @param {string} column @param {TimeForm} [form] @returns {string}
+ */
+export function secondsOf(column, form) {
+  if (form === "text") return `unixepoch(rtrim(${column}, ' UTC'), 'subsec')`;
+  if (form) return secondsSql(column, form);
+  const numbers = RANGES.map(
+    ({unit, from, to}) => `WHEN ${column} BETWEEN ${from} AND ${to} THEN ${secondsSql(column, unit)}`,
+  );
+  return `CASE WHEN typeof(${column}) = 'text' THEN ${secondsOf(column, "text")} ${numbers.join(" ")} END`;
+}
+
+/**
+ * Compares a column with a time. An index helps only if the form of its values is known.
+ * @param {string} column @param {TimeForm | undefined} form @param {string} operator
+ * @param {string} seconds since 1970, as SQL
+ */
+export function timeCondition(column, form, operator, seconds) {
+  if (form === "text") return dateCondition(column, operator, sql`datetime(${seconds}, 'unixepoch', 'subsec')`, false);
+  if (!form) return sql`${secondsOf(column)} ${COMPARISONS[operator]} ${seconds}`;
+  // Each text is greater than each number.
+  return sql`${column} ${COMPARISONS[operator]} ${inUnitSql(seconds, form)} AND +${column} < ''`;
+}
+
+/** @param {Table} table @param {Filter} filter one with `isTime` */
+function conditionOnTime({columns}, {name, operator, value}) {
+  const {unit, content} = columns.find((each) => each.name === name) ?? {};
+  const form = unit ?? (parseDate(content?.text ?? "") === undefined ? undefined : "text");
+  const [age, date] = [parseAge(value.text), parseDate(value.text)];
+  if ((age ?? date) === undefined) throw new Error("This link has an invalid time.");
+  const seconds = age === undefined ? String(Number(date) / 1000) : `unixepoch() - ${age}`;
+  return timeCondition(columnOf({name}), form, operator, seconds);
+}
+
 /** @param {Table} table @param {Filter} filter @param {Binder} bind */
-function condition(table, {name, operator, value, isDate}, bind) {
+function condition(table, filter, bind) {
+  const {name, operator, value, isDate, isTime} = filter;
   const column = columnOf({name});
   if (NULL_TESTS.includes(operator)) return sql`${column} ${operator}`;
   if (PATTERNS.includes(operator)) return like(column, operator === "contains" ? "%" : "", value.text, bind);
+  if (isTime) return conditionOnTime(table, filter);
   if (isDate) return dateCondition(column, operator, bind(value), !value.text.includes(":"));
   // In a column without a type, 7 and '7' differ, but look the same to the user.
   const isUntyped = table.columns.find((each) => each.name === name)?.affinity === "none";
@@ -71,7 +110,7 @@ function condition(table, {name, operator, value, isDate}, bind) {
 }
 
 /** @param {Table} table @param {Place} place @param {Binder} [bind] */
-function conditions(table, {filters, search}, bind = bound) {
+export function conditions(table, {filters, search}, bind = bound) {
   const tests = filters.map((filter) => condition(table, filter, bind));
   if (!search) return tests;
   // A chain of OR would be too deep for a table with many columns.

@@ -1,20 +1,25 @@
 // @ts-check
 // The way from an empty database to a chart: a sample table, and the command that sends a row.
 
-import {apiUrl, runOne} from "./api.js";
+import {apiUrl, ask, runOne} from "./api.js";
 import {goTo} from "./data_place.js";
 import {inUnit, isNamedLikeTime} from "./data_time.js";
-import {attempt, button, copyButton, element} from "./page.js";
+import {letterGroups} from "./letter_groups.js";
+import {actionButton, copyButton, count, element} from "./page.js";
+import {PATIENCE, pause} from "./poll.js";
 
 /** @import {Column, Table} from "./data_catalog.js" */
 
 const SAMPLE_TABLE = `CREATE TABLE IF NOT EXISTS readings(
-  seq INTEGER PRIMARY KEY,
+  seq INTEGER PRIMARY KEY AUTOINCREMENT,
   at INTEGER NOT NULL DEFAULT (unixepoch()),
   sensor TEXT DEFAULT 'a',
   celsius REAL
 )`;
 
+const LETTERS_EVERY_MS = 2000;
+const NAME_OF_NUMBER = /(^|_)(id|seq|sequence|number|count|n)$/i;
+const NAME_OF_LABEL = /(^|_)(device|sensor|host|name|room|site|user)$/i;
 const QUOTED = /^'((?:[^']|'')*)'$/;
 const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?$/;
 
@@ -38,11 +43,16 @@ function sampleValue(column) {
   const text = QUOTED.exec(column.preset ?? "")?.[1];
   if (text !== undefined) return JSON.stringify(text.replaceAll("''", "'"));
   if (column.preset !== null) return column.preset;
-  if (column.unit) return inUnit(Date.now(), column.unit);
+  const now = Date.now() - (Date.now() % 1000); // a STRICT table refuses a fraction in an integer
+  if (column.unit) return inUnit(now, column.unit);
   if (isNamedLikeTime(column)) {
     const date = new Date().toISOString().slice(0, 19).replace("T", " ");
-    return column.affinity === "text" ? JSON.stringify(date) : inUnit(Date.now() - (Date.now() % 1000), "seconds");
+    return column.affinity === "text" ? JSON.stringify(date) : inUnit(now, "seconds");
   }
+  const takesAnything = column.affinity === "none" || column.affinity === "numeric";
+  if (takesAnything && NAME_OF_NUMBER.test(column.name)) return "1";
+  const label = NAME_OF_LABEL.exec(column.name)?.[2].toLowerCase();
+  if (label && (takesAnything || column.affinity === "text")) return `"${label}-1"`;
   // This text is also valid JSON. Any other would make each query fail that reads the column with ->>.
   return {integer: "1", real: "21.5", numeric: "21.5", text: '"1"', none: "21.5"}[column.affinity];
 }
@@ -59,9 +69,36 @@ function curlLine({name, columns, key, hasRowid}) {
   return `curl ${shellWord(origin + pathname)} -d ${shellWord(`{${members.join(",")}}`)}`;
 }
 
+/**
+ * The node confirms a queued row before it runs, so only a dead letter tells of a mistake in the command. This
+ * ends when the page no longer has the place.
+ * @param {HTMLElement} place @param {string} name of the table
+ */
+async function pointToLetters(place, name) {
+  for (await pause(LETTERS_EVERY_MS); place.isConnected; await pause(LETTERS_EVERY_MS)) {
+    if (document.hidden || !place.parentElement?.checkVisibility()) continue;
+    let own;
+    try {
+      own = JSON.parse(await ask("GET", "/db/queue?all", PATIENCE));
+    } catch (error) {
+      if (/** @type {import("./api.js").Failure} */ (error).status === 401) return; // the user may not queue rows
+      continue; // the banner tells of an outage
+    }
+    const [group] = letterGroups(Object.entries({...own.other_nodes, [own.node]: own})).filter(
+      ({table, error}) => table.toLowerCase() === name.toLowerCase() || error.startsWith("no such table"),
+    );
+    const text = group ? `${count(group.rows, "queued row")} could not be stored: ${group.error}. ` : "";
+    place.hidden = !text;
+    if (place.firstChild?.textContent !== text)
+      place.replaceChildren(text, element("a", {href: "#queue"}, "See the dead letters"));
+  }
+}
+
 /** @param {Table} table @returns {HTMLElement} */
 export function sendView(table) {
   const line = curlLine(table);
+  const letters = element("p", {class: "error", role: "status", hidden: true});
+  pointToLetters(letters, table.name);
   return element(
     "div",
     {id: "data-send"},
@@ -72,6 +109,7 @@ export function sendView(table) {
       "Run this in a terminal to queue a row, and again with other values. If the node has users, add -u " +
         "and your name.",
     ),
+    letters,
   );
 }
 
@@ -80,18 +118,18 @@ export function sendView(table) {
  * @param {HTMLElement} trouble @param {() => void} onCreated @returns {HTMLElement}
  */
 export function firstSteps(trouble, onCreated) {
-  const create = attempt(trouble, async () => {
+  const create = async () => {
     await runOne("/db/execute", SAMPLE_TABLE);
     onCreated();
     goTo({table: "readings", filters: [], chart: true, live: true, send: true});
-  });
+  };
   return element(
     "div",
     {id: "first-steps"},
     element("h2", {}, "There are no tables to show"),
     element("p", {}, "Create this table, send it a row with curl, and watch the chart."),
     element("pre", {}, SAMPLE_TABLE),
-    element("p", {}, button("Create the sample table", create, {class: "main"})),
+    element("p", {}, actionButton("Create the sample table", trouble, create, {class: "main"})),
     element(
       "p",
       {},

@@ -17,9 +17,12 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[
 // The words of a name, after `createdAt` has become `created_at`.
 const TIME_WORDS = new RegExp(
   "(^|_)(ts|[cm]?time|timestamp|date|datetime|created|updated|modified|deleted|expires|expiry|" +
-    "since|until|^due$|seen|last_login|last_used|at$|on$)(_|$)",
+    "since|until|^due$|measured|seen|last_login|last_used|at$|on$)(_|$)",
 );
 const OTHER_WORDS = /_(by|id|count)$/;
+const AGE = /^(\d{1,6}) ?(s|m|min|h|d|w)$/i;
+/** @type {Record<string, number>} */
+const SECONDS_IN = {s: 1, m: 60, min: 60, h: 3600, d: 86400, w: 7 * 86400};
 const UNIT_WORDS = new Map([
   ["ms", "milliseconds"],
   ["us", "microseconds"],
@@ -63,7 +66,7 @@ export const unitOfColumn = (column, {units}) => ifFitsName(column, units.length
 export const unitOfCell = (column, value) => ifFitsName(column, unitOf(value)) ?? column.unit;
 
 /** @param {Value | undefined} value @returns {Unit | undefined} */
-function unitOf(value) {
+export function unitOf(value) {
   if (value?.type !== "integer" && value?.type !== "real") return undefined;
   const unit = RANGES.find(({from, to}) => from <= Number(value.text) && Number(value.text) <= to)?.unit;
   return unit === "Julian days" && value.type === "integer" ? undefined : unit; // such as cents
@@ -82,6 +85,23 @@ export function isOtherTime(value, units) {
 /** SQL for what `timeText` shows, up to the seconds. @param {string} column @param {Unit} unit */
 export const timeSql = (column, unit) =>
   `datetime((${column} - ${UNITS[unit].epoch}) / ${UNITS[unit].perSecond}, 'unixepoch')`;
+
+/** SQL for a time's seconds since 1970. @param {string} term @param {Unit} unit */
+export const secondsSql = (term, unit) =>
+  (unit === "seconds" ? term : `((${term} - ${UNITS[unit].epoch}) / ${UNITS[unit].perSecond})`);
+
+/** The opposite. @param {string} seconds @param {Unit} unit */
+export const inUnitSql = (seconds, unit) => `(${UNITS[unit].epoch} + (${seconds}) * ${UNITS[unit].perSecond})`;
+
+/**
+ * The seconds of a text such as "5m", "2h" or "7d"; nothing for other text.
+ * @param {string} text
+ */
+export function parseAge(text) {
+  const [, number, unit] = AGE.exec(text.trim()) ?? [];
+  // M may also mean months.
+  return number && unit !== "M" ? Number(number) * SECONDS_IN[unit.toLowerCase()] : undefined;
+}
 
 /**
  * Such as "2026-05-01 12:00:00", if the value is a time.

@@ -1,6 +1,7 @@
 // @ts-check
 // One table at one place: its tools, filters, grid and the buttons to other pages.
 
+import {TableChart} from "./data_chart.js";
 import {filtersView} from "./data_filters.js";
 import {openForm} from "./data_form.js";
 import {Grid} from "./data_grid.js";
@@ -8,11 +9,10 @@ import {hasJson} from "./data_json.js";
 import {isNewestFirst, toggleNewestFirst} from "./data_newest.js";
 import {firstPage, goTo} from "./data_place.js";
 import {readCount} from "./data_rows.js";
-import {CHARTED_ROWS, COUNTED_MAX, newestOrder, selectAll} from "./data_select.js";
+import {COUNTED_MAX, newestOrder, selectAll} from "./data_select.js";
 import {sendView} from "./data_send.js";
 import {newRow} from "./data_stage.js";
 import {button, count, element} from "./page.js";
-import {ResultChart} from "./result_chart.js";
 
 /** @import {Table} from "./data_catalog.js" */
 /** @import {Place} from "./data_place.js" */
@@ -22,9 +22,6 @@ const TURNS = /** @type {const} */ (["First", "Previous", "Next", "Last"]);
 const COUNT_REST_MS = 2000;
 const COUNT_REST_FACTOR = 10; // times as long as the last count took
 const KEYS = "Double-click or Enter edits · Shift+Enter opens the row · Space selects";
-
-/** @type {Map<string, import("./result_chart.js").Choice>} By table, so that a new filter keeps the chart. */
-const chartChoices = new Map();
 
 /** @param {string} name @param {unknown} isOn @param {string} title @param {() => Place} next */
 const toggle = (name, isOn, title, next) =>
@@ -50,7 +47,6 @@ export class TableView {
   #counting;
   /** @type {number | undefined} */
   #total;
-  #chart;
   #jsonToggle;
   #number = element("span", {id: "data-count"});
   #nothing = element("p", {class: "nothing", hidden: true});
@@ -70,17 +66,11 @@ export class TableView {
     const openInQuery = () => {
       location.hash = `query?sql=${encodeURIComponent(selectAll(table, place))}`;
     };
-    const keys = table.hasRowid ? [table.key[0].name] : [];
-    this.#chart = new ResultChart({
-      keys,
-      isSparse: Boolean(table.from),
-      choice: chartChoices.get(table.name),
-      onChoice: (choice) => chartChoices.set(table.name, choice),
-    });
+    this.chart = new TableChart(table, place);
     this.scroller = element(
       "div",
       {id: "data-grid"},
-      place.chart ? this.#chart.element : this.grid.element,
+      place.chart ? this.chart.element : this.grid.element,
       this.#nothing,
     );
     this.#jsonToggle = toggle("JSON as columns", place.json, "A column for each member of an object", () =>
@@ -99,7 +89,7 @@ export class TableView {
         : [
             newest,
             this.#jsonToggle,
-            toggle("Chart", place.chart, "Draws the newest rows", () =>
+            toggle("Chart", place.chart, "Draws the newest rows, or a time range", () =>
               withColumnsOf(table, place, {chart: !place.chart}),
             ),
           ]),
@@ -132,13 +122,11 @@ export class TableView {
     ];
   }
 
-  /** @param {import("./result_chart.js").Result} result of `selectChart` */
+  /** @param {import("./chart_columns.js").Result} result of the chart's statement */
   showChart(result) {
-    const {length} = result.values ?? [];
-    this.#chart.element.hidden = !length;
-    this.#chart.show(result);
-    this.#showIfEmpty(length);
-    this.#number.textContent = (length < CHARTED_ROWS ? "" : "The newest ") + count(length, "row");
+    const shown = this.chart.show(result);
+    this.#showIfEmpty(shown ? 1 : 0);
+    this.#number.textContent = shown ?? count(0, "row");
   }
 
   /** @param {Page} page @param {AbortSignal} signal ends the counting */

@@ -2,7 +2,7 @@
 
 import {ask, quoted, run} from "./api.js";
 import {historyPath, JobRunner} from "./history_job.js";
-import {attempt, button, byId, count, element, openValue, table} from "./page.js";
+import {attempt, button, byId, count, element, keepInUrl, openValue, table} from "./page.js";
 import {outcomesView, resultView} from "./result.js";
 import {IS_WRITE, statementsOf} from "./script.js";
 import {previewUndoOf, startUndo} from "./undo.js";
@@ -75,7 +75,10 @@ const listWrites = attempt(byId("history-trouble"), async ({filter, starts}) => 
 
 function listNewest(event) {
   event?.preventDefault();
-  listWrites({filter: Object.fromEntries(new FormData(filterForm)), starts: []});
+  if (lists.isBusy) return;  // the fields are disabled then
+  const filter = Object.fromEntries(new FormData(filterForm));
+  keepInUrl("history", filter);
+  listWrites({filter, starts: []});
 }
 
 async function queryPast() {
@@ -98,7 +101,7 @@ async function queryPast() {
                ...(outcomes.length === 1 ? resultView(first.result, first.sql) : outcomesView(outcomes)));
 }
 
-// Returns what begins when the page is opened.
+// Returns what opens the page with the parameters of a URL.
 export function startHistory() {
   filterForm.addEventListener("submit", listNewest);
   pastForm.addEventListener("submit", attempt(byId("past-trouble"), queryPast));
@@ -108,5 +111,12 @@ export function startHistory() {
     pastForm.requestSubmit();
   });
   startUndo(listNewest);
-  return listNewest;
+  return (parameters) => {
+    const query = new URLSearchParams(parameters);
+    for (const field of filterForm.querySelectorAll("[name]")) {
+      if (field.type === "checkbox") field.checked = query.has(field.name);
+      else field.value = query.get(field.name) ?? "";
+    }
+    listNewest();
+  };
 }

@@ -5,7 +5,8 @@
 /** @import {Queues} from "./queue.js" */
 /**
  * @typedef {object} Group
- * @property {string} user empty: without a name, or users without a group of their own
+ * @property {string} user empty: without a name, users without a group of their own, or all users
+ * @property {number} [users] how many the group has, if it is that of all users
  * @property {string} table
  * @property {string} error empty: all letters of the user
  * @property {string} otherError that some of its letters have besides; empty: none
@@ -15,6 +16,9 @@
 
 // What a node calls the errors for which it has no more groups.
 const OTHER_ERRORS = "other errors";
+// An error that so many users have is one group. Only a user with this share of it also keeps a group.
+const COMMON_USERS_MIN = 3;
+const OWN_SHARE_MIN = 0.2;
 
 /** @param {Map<string, Group>} groups @param {Group} part */
 function add(groups, part) {
@@ -39,6 +43,16 @@ const groupsOfNode = ([, {dead_letter_summary: summary = []}]) =>
     letters,
   }));
 
+/** @param {Group[]} parts those of one table and error @returns {Group[]} */
+function withCommonError(parts) {
+  if (parts.length < COMMON_USERS_MIN) return parts;
+  /** @type {Map<string, Group>} */
+  const sum = new Map();
+  for (const part of parts) add(sum, {...part, user: "", users: parts.length});
+  const [all] = sum.values();
+  return [all, ...parts.filter(({user, letters}) => user && letters >= OWN_SHARE_MIN * all.letters)];
+}
+
 /**
  * The largest come first. A user with several groups also has one with all its letters, before them.
  * @param {Queues} queues @returns {Group[]}
@@ -47,12 +61,15 @@ export function letterGroups(queues) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
   for (const part of queues.flatMap(groupsOfNode)) add(groups, part);
-  const parts = [...groups.values()];
-  for (const part of parts) {
-    if (part.user && parts.some((other) => other !== part && other.user === part.user))
-      add(groups, {...part, table: "", error: "", otherError: ""});
+  const byError = Map.groupBy(groups.values(), ({table, error}) => JSON.stringify([table, error]));
+  const shown = [...byError.values()].flatMap(withCommonError);
+  /** @type {Map<string, Group>} */
+  const ofUsers = new Map();
+  for (const [user, parts] of Map.groupBy(groups.values(), (part) => part.user)) {
+    if (!user || parts.length < 2 || !parts.some((part) => shown.includes(part))) continue;
+    for (const part of parts) add(ofUsers, {...part, table: "", error: "", otherError: ""});
   }
-  return [...groups.values()].sort((a, b) => b.letters - a.letters);
+  return [...shown, ...ofUsers.values()].sort((a, b) => b.letters - a.letters);
 }
 
 /** @param {Group} group */

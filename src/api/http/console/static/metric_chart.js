@@ -1,9 +1,36 @@
 // @ts-check
-// A small chart of the last minutes, for the Status page.
+// The small charts of the last minutes, on the Status and Queue pages.
 
 import {number} from "./chart.js";
-import {element} from "./page.js";
+import {button, element} from "./page.js";
 import {TimePlot} from "./plots.js";
+import {MINUTES_MAX} from "./readings.js";
+
+const MINUTES = [1, 5, 15, MINUTES_MAX];
+
+/** The buttons that choose how far the charts of a page reach back. */
+export class MinutesChoice {
+  minutes = MINUTES_MAX;
+  #buttons;
+
+  /** @param {() => void} onChoice */
+  constructor(onChoice) {
+    this.#buttons = MINUTES.map((minutes) => button(`${minutes} min`, () => {
+      this.choose(minutes);
+      onChoice();
+    }));
+    this.element = element("span", {class: "segments", role: "group", "aria-label": "Range"}, ...this.#buttons);
+  }
+
+  /** @param {unknown} wanted anything but one of the choices stands for the longest */
+  choose(wanted) {
+    this.minutes = MINUTES.find((each) => each === Number(wanted)) ?? MINUTES_MAX;
+    this.#buttons.forEach((each, i) => each.setAttribute("aria-pressed", MINUTES[i] === this.minutes));
+  }
+
+  /** The choice for a URL, which needs none for the default. */
+  get parameter() { return this.minutes === MINUTES_MAX ? "" : String(this.minutes); }
+}
 
 export class MetricChart {
   #plot;
@@ -25,17 +52,17 @@ export class MetricChart {
   }
 
   /**
-   * @param {number[]} times of the points, as performance.now() gives them
-   * @param {{name: string, values: (number | null)[]}[]} lines
+   * @param {import("./readings.js").Grid} grid
+   * @param {Record<string, import("./readings.js").Series>} lines by their names
    * @param {{note?: string | HTMLElement, empty?: string}} texts below the chart, and in place of missing lines
    */
-  show(times, lines, {note = "", empty = "Nothing in the last 5 minutes"} = {}) {
-    const hasValues = lines.some((line) => line.values.some((value) => value !== null));
+  show({first, step}, lines, {note = "", empty = "No data yet"} = {}) {
+    const hasValues = Object.values(lines).flat().some((value) => value !== null);
     this.#plot.element.hidden = !hasValues;
     this.#empty.hidden = hasValues;
-    this.#empty.textContent = times.length ? empty : "No data yet";
+    this.#empty.textContent = empty;
     this.#note.replaceChildren(note);
-    const second = (/** @type {number} */ i) => Math.round((performance.timeOrigin + times[i]) / 1000) * 1000;
-    this.#plot.show(lines.map(({name, values}) => ({name, points: values.map((value, i) => ({time: second(i), value}))})));
+    this.#plot.show(Object.entries(lines).map(([name, values]) =>
+      ({name, points: values.map((value, i) => ({time: first + i * step, value}))})));
   }
 }

@@ -4,7 +4,6 @@ import {isBlob, isNumber, textOf} from "./values.js";
 
 const CHARACTERS_SHOWN_MAX = 1000;  // in a cell
 const BYTES_SHOWN_MAX = 32;  // of a blob
-const REFRESH_EVERY_MS = 2000;
 
 export const byId = (id) => document.getElementById(id);
 
@@ -25,12 +24,17 @@ export function element(tag, attributes = {}, ...children) {
 export const button = (text, click, attributes = {}) =>
   element("button", {type: "button", click, ...attributes}, text);
 
-// As replaceChildren(), but a child that is in its place is not moved, so that it keeps the focus.
+// As replaceChildren(), but a child that is in its place is not moved, so that it keeps the focus. If the
+// focus was in a child that goes, the place gets it.
 export function arrange(place, children) {
+  const hadFocus = place.contains(document.activeElement);
   for (const old of [...place.children]) if (!children.includes(old)) old.remove();
   children.forEach((child, i) => {
     if (place.children[i] !== child) place.insertBefore(child, place.children.item(i));
   });
+  if (!hadFocus || place.contains(document.activeElement)) return;
+  place.tabIndex = -1;
+  place.focus({preventScroll: true});
 }
 
 // Without a text, it hides the place.
@@ -53,17 +57,30 @@ export function attempt(place, work) {
   };
 }
 
-// Makes a function that calls `refresh` now and then, as long as the page with this id is shown.
-export function whileShown(id, refresh) {
-  let timer;
-  const repeat = attempt(byId(`${id}-trouble`), async () => {
-    clearTimeout(timer);
-    if (byId(id).hidden) return;
-    if (!document.hidden) await refresh();  // after an error, the user has to open the page again
-    timer = setTimeout(repeat, REFRESH_EVERY_MS);
-  });
-  return repeat;
+// A button for work that must run once, on what the user saw. It ignores the second click of a double click,
+// which may hit a button that has moved under the pointer, and all clicks while the work runs. It is not
+// disabled meanwhile, because it would lose the focus.
+export function actionButton(text, place, work, attributes = {}) {
+  const made = button(text, async (event) => {
+    if (event.detail > 1 || made.ariaBusy || made.ariaDisabled) return;
+    made.ariaBusy = "true";
+    await attempt(place, work)(event);
+    made.ariaBusy = null;
+  }, attributes);
+  return made;
 }
+
+// Puts the choices of a page into its URL and into its tab, without a step in the browser's history.
+// `choices` has texts and switches by name, or is a list of such pairs. Empty ones are left out.
+export function keepInUrl(page, choices) {
+  const pairs = (Array.isArray(choices) ? choices : Object.entries(choices)).filter(([, value]) => value);
+  const query = pairs.map(([name, value]) => (value === true ? name : `${name}=${encodeURIComponent(value)}`));
+  const hash = `#${page}${query.length ? "?" : ""}${query.join("&")}`;
+  document.querySelector(`nav a[href^="#${page}"]`).href = hash;
+  if (!byId(page).hidden) history.replaceState(null, "", hash);
+}
+
+export const timeOfDay = (time) => new Date(time).toLocaleTimeString("en-GB");
 
 // Some browsers keep nothing for a page, or have no room for it. `storage` is `sessionStorage` for
 // what belongs to one tab.
@@ -152,6 +169,9 @@ export function table(heads, rows, label) {
 // Asks before a dangerous action. `action` is the text of the button that does it.
 export function confirmed(question, action) {
   const dialog = byId("confirm");
+  if (dialog.open) return Promise.resolve(false);  // one answer must not start two actions
+  // The dialog may have opened below the pointer, between two clicks.
+  byId("agree").onclick = (event) => event.detail < 2;
   byId("question").textContent = question;
   byId("agree").textContent = action;
   dialog.returnValue = "";

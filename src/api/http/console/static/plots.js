@@ -3,6 +3,7 @@
 
 import {legendItem, pathOf, rounded, STYLES, svg} from "./chart.js";
 import {element} from "./page.js";
+import {clockText, offsetAt} from "./time_zone.js";
 
 const TOP = 10;
 const BOTTOM = 24;
@@ -20,6 +21,7 @@ const TIME_STEPS = [...[SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].
 /** @typedef {{time: number, value: Value}} Point */
 /** @typedef {{name: string, points: Point[]}} Line with at least one point, in the order of time */
 /** @typedef {{at: number, text: string}} Tick */
+/** @typedef {{zone?: string, times?: number[]}} TimeAxis it includes `times`, with or without points */
 /**
  * @typedef {object} PlotOptions
  * @property {number} [height]
@@ -37,9 +39,6 @@ const isDrawable = (value) => value !== null && Math.abs(Number(value)) < 1e300;
 /** @type {(numbers: number[]) => number[]} */
 const rangeOf = (numbers) =>
   [numbers.reduce((a, b) => Math.min(a, b)), numbers.reduce((a, b) => Math.max(a, b))];
-
-/** @type {(time: number) => string} */
-const timeText = (time) => new Date(time).toISOString().replace("T", " ").replace(/(\.000)?Z/, "");
 
 /** @type {(text: string) => string} */
 const shortened = (text) =>
@@ -77,15 +76,18 @@ function valueTicks(values, stepsMax) {
  * @param {number} first
  * @param {number} last
  * @param {number} ticksMax
- * @returns {Tick[]}
+ * @param {string} [zone]
+ * @returns {Tick[]} at round times of the zone's clocks
  */
-function timeTicks(first, last, ticksMax) {
+function timeTicks(first, last, ticksMax, zone) {
   const least = (last - first) / ticksMax;
   const step = TIME_STEPS.find((each) => each >= least) ?? Math.ceil(least / DAY) * DAY;
-  return multiples(Math.ceil(first / step), Math.floor(last / step), step).map((at) => {
-    const [date, time] = timeText(at).split(" ");
-    return {at, text: at % DAY === 0 ? date : time.slice(0, step < MINUTE ? 8 : 5)};
-  });
+  const [from, to] = [first, last].map((time) => time + offsetAt(time, zone));
+  return multiples(Math.ceil(from / step), Math.floor(Math.max(from, to) / step), step).map((local) => {
+    const at = local - offsetAt(local - offsetAt(local, zone), zone);
+    const [date, time] = clockText(at, zone).split(" ");
+    return {at, text: local % DAY === 0 ? date : time.slice(0, step < MINUTE ? 8 : 5)};
+  }).filter(({at}) => first <= at && at <= last);
 }
 
 /** @type {(points: Point[], time: number) => Point} */
@@ -100,6 +102,8 @@ export class TimePlot {
   #legend = element("ul", {class: "legend"});
   /** @type {Line[]} */
   #lines = [];
+  /** @type {TimeAxis} */
+  #axis = {};
   /** @type {number | null} */
   #pointer = null;  // in pixels from the left
   /** @type {Record<"x" | "y" | "timeAt", (from: number) => number> | null} */
@@ -122,8 +126,9 @@ export class TimePlot {
     new ResizeObserver(() => requestAnimationFrame(() => this.#draw())).observe(this.element);
   }
 
-  /** @param {Line[]} lines */
-  show(lines) {
+  /** @param {Line[]} lines @param {TimeAxis} axis */
+  show(lines, axis = {}) {
+    this.#axis = axis;
     this.#lines = lines;
     this.#draw();
   }
@@ -136,7 +141,7 @@ export class TimePlot {
     const values = [...onAxis, ...points.map((point) => point.value).filter(isDrawable).map(Number)];
     const ticks = valueTicks(values, height / TICK_HEIGHT).map(({at, text}) => ({at, text: format?.(at) ?? text}));
     const [low, high] = rangeOf(ticks.map((tick) => tick.at));
-    const [first, last] = rangeOf(points.map((point) => point.time));
+    const [first, last] = rangeOf([...this.#axis.times ?? [], ...points.map((point) => point.time)]);
     const left = 10 + CHARACTER_WIDTH * Math.max(...ticks.map((tick) => tick.text.length));
     const length = width - left - RIGHT;
     this.#scale = {
@@ -149,7 +154,7 @@ export class TimePlot {
       ...ticks.flatMap(({at, text}) => [
         svg("line", {class: "grid", x1: left, x2: width - RIGHT, y1: y(at), y2: y(at)}),
         svg("text", {x: left - 6, y: y(at) + 4, "text-anchor": "end"}, text)]),
-      ...timeTicks(first, last, Math.max(2, length / TICK_WIDTH)).flatMap(({at, text}) => {
+      ...timeTicks(first, last, Math.max(2, length / TICK_WIDTH), this.#axis.zone).flatMap(({at, text}) => {
         const half = text.length * CHARACTER_WIDTH / 2;
         return [svg("line", {class: "grid", x1: x(at), x2: x(at), y1: y(low), y2: y(low) + 5}),
                 svg("text", {x: Math.max(half, Math.min(x(at), width - half)), y: height - 6,
@@ -176,7 +181,7 @@ export class TimePlot {
     /** @type {(value: Value) => string} */
     const textOf = format ? (value) => (value === null ? "–" : format(Number(value))) : rounded;
     const values = points.map(({value}, i) => [shortened(this.#lines[i].name), textOf(value)]);
-    const when = `${timeText(time)} UTC`;
+    const when = `${clockText(time, this.#axis.zone)} ${this.#axis.zone ?? "UTC"}`;
     this.#legend.replaceChildren(...values.map(([name, value], i) => legendItem(name, value, i)),
                                  element("li", {class: "when"}, when));
     this.#plot.setAttribute("aria-label", `${title ?? when}: ${values.map((each) => each.join(" ")).join(", ")}`);

@@ -1,27 +1,57 @@
 // The page that runs SQL.
 
+import {run} from "./api.js";
+import {choiceOf, parametersOf} from "./chart_choice.js";
 import {startCompletion} from "./completion.js";
-import {attempt, button, byId, copyButton, element, recall, remember} from "./page.js";
+import {attempt, button, byId, copyButton, element, keepInUrl, recall, remember} from "./page.js";
 import {LiveQuery} from "./query_live.js";
-import {isPlan, outcomesView, previewView, resultView, RowsView} from "./result.js";
-import {explain, runScript} from "./script.js";
+import {outcomesView, previewView, resultView, RowsView} from "./result.js";
+import {explain, IS_WRITE, runScript} from "./script.js";
 import {previewUndoOf} from "./undo.js";
 
 const HISTORY_MAX = 20;
 const HISTORY_CHARACTERS_MAX = 20000;  // of one text: browsers keep a few megabytes for a page
+const SOURCE_SHOWN_MAX = 200;  // characters
 
 const editor = byId("sql");
 const live = new LiveQuery(attempt(byId("query-trouble"), followQuery));
 let last = {sql: null, rows: null};
+let source = "";  // the text whose result is shown, or still runs
 
 // The same text keeps its sorting and its chart, also when it goes live.
-function rowsViewFor(sql) {
-  if (sql !== last.sql) last = {sql, rows: new RowsView()};
+function rowsViewFor(sql, chart = undefined) {
+  if (sql !== last.sql || chart) last = {sql, rows: new RowsView({chart, onChart: showSource})};
   return last.rows;
 }
 
+// The parameters of a link to the chart that is shown, if the editor still has its query.
+function chartParameters() {
+  const choice = last.sql === source && last.rows.element.isConnected && last.rows.chart;
+  return choice && editor.value.includes(source) ? [["sql", source], ["chart", true], ...parametersOf(choice)] : [];
+}
+
+// Names the text of the result if the editor no longer has it. Only a chart stays in the URL: a reload would
+// undo what was typed since.
+function showSource() {
+  const place = byId("result-source");
+  place.hidden = editor.value.includes(source) || !byId("result").hasChildNodes();
+  place.replaceChildren("This is the result of ", element("code", {}, source.slice(0, SOURCE_SHOWN_MAX)));
+  keepInUrl("query", chartParameters());
+}
+
+function clearResult(nextSource) {
+  source = nextSource;
+  byId("result").replaceChildren();
+  byId("took").textContent = "";
+  byId("query-trouble").hidden = true;
+  showSource();
+}
+
 // Keeps the text in this tab, so that it survives a reload.
-const keepDraft = () => remember("draft", editor.value, "sessionStorage");
+function keepDraft() {
+  remember("draft", editor.value, "sessionStorage");
+  showSource();
+}
 
 // Replaces the text as if it were typed, so that Ctrl+Z brings the last one back.
 function write(text) {
@@ -59,8 +89,8 @@ async function whileBusy(work, stopped =
   const buttons = [byId("run"), byId("preview"), byId("plan"), live.element.querySelector("input")];
   const stop = byId("stop");
   live.turnOff();
+  clearResult(sql);
   byId("took").textContent = "Running";
-  byId("result").replaceChildren();
   for (const each of buttons) each.disabled = true;
   stop.hidden = false;
   stop.onclick = () => stopper.abort(new Error(stopped));
@@ -76,6 +106,7 @@ async function whileBusy(work, stopped =
     clearInterval(clock);
     stop.hidden = true;
     for (const each of buttons) each.disabled = false;
+    showSource();
   }
 }
 
@@ -113,7 +144,9 @@ async function runQuery() {
 async function followQuery() {
   const sql = wanted();
   if (!sql) return;
+  if (sql !== source) clearResult(sql);
   await live.follow(sql, options(), rowsViewFor(sql));
+  showSource();
   addToPast(sql);
 }
 
@@ -133,10 +166,9 @@ async function showPreview() {
 
 async function showPlan() {
   await whileBusy(async (sql, signal) => {
-    const plan = await explain(sql, {signal});
-    if (!isPlan(plan)) throw new Error("There is a plan for a single statement only.");
+    const plans = await explain(sql, {signal});
     byId("took").textContent = "Plan of the query, which was not run";
-    byId("result").replaceChildren(...resultView(plan));
+    byId("result").replaceChildren(...plans.flatMap((plan) => resultView(plan, "")));
   });
 }
 
@@ -155,18 +187,39 @@ function startOptions() {
   atomic.addEventListener("change", () => remember("atomic", atomic.checked));
 }
 
-// A link to this page with the text of the editor. It fills the editor of a reader, but runs nothing.
-const link = () => `${location.href.split("#")[0]}#query?sql=${encodeURIComponent(editor.value)}`;
+// A link to this page with its chart, or else with the text of the editor.
+const link = () => (chartParameters().length ? location.href
+  : `${location.href.split("#")[0]}#query?sql=${encodeURIComponent(editor.value)}`);
 
-// Fills the editor with the text of such a link.
-export function openLink(parameters) {
-  const sql = new URLSearchParams(parameters).get("sql");
-  if (sql === null) return;
+// Anyone can write a link, so its text goes only to a route that cannot write.
+async function drawLinkedChart(choice) {
+  await whileBusy(async (sql, signal) => {
+    const rows = rowsViewFor(sql, choice);
+    byId("result").replaceChildren(rows.element);
+    showSource();  // so that the link stays in the URL while its query runs
+    const {results: [result]} = await run(`/db/query?blob_array${options()}`, [sql], {signal});
+    if (result.error) throw new Error(result.error === IS_WRITE ? "A link runs only queries." : result.error);
+    byId("took").textContent = "";
+    rows.show(result);
+  }, "Stopped.");
+}
+
+// Fills the editor with the text of such a link. It runs nothing, except for a chart.
+async function openLink(parameters) {
+  const query = new URLSearchParams(parameters);
+  const sql = query.get("sql");
+  const isShown = chartParameters().length && location.hash === document.querySelector('nav a[href^="#query"]').hash;
+  if (sql === null || isShown) return;
+  const isBusy = byId("run").disabled;
+  live.turnOff();
+  if (!isBusy) clearResult("");
   write(sql);
   // At the end of loading a page, the browser takes the focus away.
   addEventListener("load", () => setTimeout(() => editor.focus()), {once: true});
+  if (query.has("chart") && !isBusy) await drawLinkedChart(choiceOf(query));
 }
 
+// Returns what opens the page with the parameters of a URL.
 export function startQuery() {
   const trouble = byId("query-trouble");
   const submit = attempt(trouble, () => (live.isOn ? followQuery() : runQuery()));
@@ -190,4 +243,6 @@ export function startQuery() {
   });
   byId("clear-history").addEventListener("click", () => keep([]));
   keep(past());
+  // Without a link, the last error stays with its statement.
+  return (parameters) => (parameters ? attempt(trouble, openLink)(parameters) : showSource());
 }

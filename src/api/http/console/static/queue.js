@@ -2,62 +2,85 @@
 // The page about the write queues of all members. queue_senders.js and queue_letters.js draw its lower parts.
 
 import {ask} from "./api.js";
-import {MetricChart} from "./metric_chart.js";
-import {byId, bytes, element, table, whileShown} from "./page.js";
+import {MetricChart, MinutesChoice} from "./metric_chart.js";
+import {byId, bytes, element, keepInUrl, table} from "./page.js";
+import {PATIENCE, Poll} from "./poll.js";
 import {showLetters} from "./queue_letters.js";
 import {sendersView} from "./queue_senders.js";
+import {gridOf, Readings, sumOf} from "./readings.js";
 
 /** @typedef {[string, any][]} Queues pairs of a node's id and its state, or its `error` */
-/** @typedef {{time: number} & Record<"accepted" | "stored" | "failed" | "waiting" | "backlog", number | null>} Point */
 
-const KEPT_MS = 5 * 60 * 1000;
-const GAP_MS = 10000; // between two readings, as after another page was shown
+// The series of a sample that has each field of a queue's state.
+const SERIES = {
+  accepted_requests: "rqlite_queue_requests_total",
+  executed_requests: "rqlite_queue_executed_requests_total",
+  failed_requests: "rqlite_queue_failed_requests_total",
+  depth: "rqlite_queue_depth",
+  in_flight: "rqlite_queue_in_flight",
+  backlog: "rqlite_queue_backlog",
+};
 
 const rates = new MetricChart("Queued writes", "requests per second, on all nodes");
 const depths = new MetricChart("Not stored yet", "requests, on all nodes");
+const poll = new Poll("queue", refresh);
+const range = new MinutesChoice(() => {
+  keepInUrl("queue", {minutes: range.parameter});
+  showCharts();
+});
 
-/** @type {Point[]} */
-let points = [];
-/** @type {{time: number, queues: Map<string, any>} | undefined} */
-let last;
+/** @type {Map<string, Readings>} By node. */
+const readings = new Map();
+let polledAt = 0;
+/** @type {string[]} The nodes that responded last time. */
+let answering = [];
 
-/** @param {Queues} queues */
-function addPoint(queues) {
-  const time = performance.now();
-  const before = last && time - last.time < GAP_MS ? last : undefined;
-  const known = queues.filter(([, queue]) => !queue.error);
-  /** @param {(queue: any, node: string) => number} valueOf */
-  const sum = (valueOf) => known.reduce((total, [node, queue]) => total + valueOf(queue, node), 0);
-  /**
-   * A node that has restarted, or runs an earlier release, adds nothing.
-   * @param {(queue: any) => number} counter
-   */
-  const rate = (counter) =>
-    before
-      ? sum((queue, node) => Math.max(counter(queue) - counter(before.queues.get(node) ?? {}), 0) || 0) /
-        ((time - before.time) / 1000)
-      : null;
-  points = points.filter((point) => point.time > time - KEPT_MS);
-  points.push({
-    time,
-    accepted: rate((queue) => queue.accepted_requests),
-    stored: rate((queue) => queue.executed_requests - queue.failed_requests),
-    failed: rate((queue) => queue.failed_requests),
-    waiting: sum((queue) => queue.depth + queue.in_flight),
-    backlog: sum((queue) => queue.backlog),
-  });
-  last = {time, queues: new Map(known)};
+/** @param {any} state of a queue */
+const valuesOf = (state) => ({
+  accepted: state.accepted_requests,
+  stored: state.executed_requests - state.failed_requests,
+  failed: state.failed_requests,
+  waiting: state.depth + state.in_flight,
+  backlog: state.backlog,
+});
+
+/** @param {Record<string, import("./readings.js").Values>} sections of a sample */
+const stateIn = (sections) =>
+  Object.fromEntries(Object.entries(SERIES).map(([field, name]) => [field, sections["queue.metrics"][name]]));
+
+/** @param {boolean} withSamples @returns {Promise<Queues>} */
+async function askQueues(withSamples) {
+  const own = JSON.parse(await ask("GET", `/db/queue?all${withSamples ? "&samples" : ""}`, PATIENCE));
+  return Object.entries({...own.other_nodes, [own.node]: own}).sort();
+}
+
+/** @param {string} node */
+const lacksSamples = (node) => readings.get(node)?.lacksSamples ?? true;
+
+/** Asks all nodes, and again with their samples if one has come back. */
+async function readQueues() {
+  const withSamples = !answering.length || answering.some(lacksSamples);
+  let queues = await askQueues(withSamples);
+  if (!withSamples && queues.some(([node, {error}]) => !error && lacksSamples(node))) queues = await askQueues(true);
+  polledAt = Date.now();
+  const known = queues.filter(([, {error}]) => !error);
+  answering = known.map(([node]) => node);
+  for (const [node, state] of known) {
+    const ofNode = readings.get(node) ?? new Readings();
+    readings.set(node, ofNode);
+    if (state.samples) ofNode.addSamples(state.samples, (sections) => valuesOf(stateIn(sections)));
+    ofNode.add(valuesOf(state), Date.now());
+  }
+  return queues;
 }
 
 function showCharts() {
-  const times = points.map(({time}) => time);
-  /** @param {string} name @param {keyof Point} key */
-  const line = (name, key) => ({name, values: points.map((point) => point[key])});
+  const grid = gridOf(range.minutes, polledAt);
+  /** @param {"rates" | "peaks"} kind @param {string} name */
+  const sum = (kind, name) => sumOf([...readings.values()].map((each) => each[kind](name, grid)), grid);
   // In this order, failures are orange, and stored requests are green.
-  rates.show(times, [line("accepted", "accepted"), line("failed", "failed"), line("stored", "stored")], {
-    empty: "Measuring",
-  });
-  depths.show(times, [line("all", "waiting"), line("backlog on disk", "backlog")]);
+  rates.show(grid, Object.fromEntries(["accepted", "failed", "stored"].map((name) => [name, sum("rates", name)])));
+  depths.show(grid, {all: sum("peaks", "waiting"), "backlog on disk": sum("peaks", "backlog")});
 }
 
 /** @param {Queues} queues */
@@ -92,18 +115,20 @@ function renew(id, parts) {
 }
 
 async function refresh() {
-  const own = JSON.parse(await ask("GET", "/db/queue?all"));
-  /** @type {Queues} */
-  const queues = Object.entries({...own.other_nodes, [own.node]: own}).sort();
-  addPoint(queues);
+  const queues = await readQueues();
   showCharts();
   renew("queue-state", stateView(queues));
   renew("senders", sendersView(queues));
-  await showLetters(queues, refresh);
+  await showLetters(queues, () => poll.now());
 }
 
-/** @returns {() => void} what begins when the page is opened */
+/** @returns {(parameters?: string) => void} what opens the page with the parameters of a URL */
 export function startQueue() {
   byId("queue-charts")?.append(rates.figure, depths.figure);
-  return whileShown("queue", refresh);
+  byId("queue-heading")?.append(range.element);
+  return (parameters) => {
+    range.choose(new URLSearchParams(parameters).get("minutes"));
+    keepInUrl("queue", {minutes: range.parameter});
+    poll.now();
+  };
 }

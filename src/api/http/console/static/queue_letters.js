@@ -4,13 +4,16 @@
 import {ask} from "./api.js";
 import {isSelectable, letterGroups, selectionOf} from "./letter_groups.js";
 import {parseLetter, statementsView} from "./letter_rows.js";
-import {attempt, button, byId, confirmed, count, element, table} from "./page.js";
+import {actionButton, arrange, byId, confirmed, count, element, table} from "./page.js";
+import {PATIENCE} from "./poll.js";
 
 /** @import {Group} from "./letter_groups.js" */
 /** @import {Letter} from "./letter_rows.js" */
 /** @import {Queues} from "./queue.js" */
 
 const LETTERS_SHOWN_MAX = 20; // of each node
+/** @type {Group} */
+const ALL_LETTERS = {user: "", table: "", error: "", otherError: "", rows: 0, letters: 0};
 
 /** @type {Group | undefined} The one whose letters are listed, in place of the oldest of all. */
 let chosen;
@@ -23,6 +26,8 @@ let shownList = "";
 let groups = [];
 /** @type {{node: string, last: string}[]} The number of the last letter, for each node that has some. */
 let lastLetters = [];
+/** @type {string[]} */
+let silentNodes = [];
 
 /**
  * Behind a load balancer, the next request may reach another node.
@@ -54,17 +59,15 @@ async function resendLetter(letter) {
 /** @param {Letter} letter */
 async function discardLetter(letter) {
   if (!(await confirmed(`Request ${letter.number} will be lost for good.`, "Discard it"))) return "";
-  await ask("DELETE", `${lettersOf(letter.node)}&sequence_number=${letter.number}`);
-  return `Request ${letter.number} is discarded.`;
+  const {removed} = JSON.parse(await ask("DELETE", `${lettersOf(letter.node)}&sequence_number=${letter.number}`));
+  return `Request ${letter.number} ${removed ? "is discarded" : "was no longer a dead letter"}.`;
 }
 
 /** @param {Record<string, number>} counts */
-const resentText = ({stored, failed, skipped}) =>
+const resentText = ({stored = 0, failed = 0, skipped = 0}) =>
   `${count(stored, "request")} stored, ${failed} failed again, ${skipped} skipped.`;
 
-const resendAll = async () => resentText(JSON.parse(await ask("POST", "/db/queue/failed?all")));
-
-const hasUsers = () => groups.some(({user}) => user);
+const hasUsers = () => groups.some(({user, users}) => user || users);
 
 /** @param {Group} group */
 const describe = ({user, table: name, error}) =>
@@ -73,36 +76,66 @@ const describe = ({user, table: name, error}) =>
   (error && ` with the error “${error}”`);
 
 /**
- * Sends a request to each path, and adds up the counts of the responses.
- * @param {string} method @param {string[]} paths
+ * @typedef {object} Selection the letters of a group that the user has seen
+ * @property {{node: string, path: string, counts: Record<string, number>}[]} parts
+ * @property {number} selected by the nodes' count, which may exceed that of the summary
+ * @property {number} removable
+ * @property {string[]} troubles with the other nodes
  */
-async function askAll(method, paths) {
+
+/** @param {Record<string, number>[]} all */
+function sumOf(all) {
   /** @type {Record<string, number>} */
   const sums = {};
-  for (const path of paths) {
-    const counts = JSON.parse(await ask(method, path));
-    for (const name in counts) sums[name] = (sums[name] ?? 0) + counts[name];
-  }
+  for (const [name, value] of all.flatMap(Object.entries)) sums[name] = (sums[name] ?? 0) + value;
   return sums;
 }
 
-/**
- * The paths that select the group's present letters on each node, and what the nodes count there. That may
- * be more than the summary has for the group.
- * @param {Group} group
- */
+/** @param {Group} group @returns {Promise<Selection>} */
 async function select(group) {
-  const paths = lastLetters.map(({node, last}) => `${lettersOf(node)}&to=${last}${selectionOf(group)}`);
-  const {selected = 0, removable = 0} = await askAll("GET", paths.map((path) => `${path}&count`));
-  if (!selected) throw new Error(`There are no dead letters${describe(group)}.`);
-  return {paths, selected, removable};
+  const troubles = silentNodes.map((node) => `Node ${node} does not respond, so any letters stay there.`);
+  const parts = [];
+  for (const {node, last} of lastLetters) {
+    const path = `${lettersOf(node)}&to=${last}${selectionOf(group)}`;
+    try {
+      parts.push({node, path, counts: JSON.parse(await ask("GET", `${path}&count`, PATIENCE))});
+    } catch (error) {
+      troubles.push(`The letters of node ${node} stay: ${/** @type {Error} */ (error).message}`);
+    }
+  }
+  const {selected = 0, removable = 0} = sumOf(parts.map(({counts}) => counts));
+  if (!selected) throw new Error(troubles.join("\n") || `There are no dead letters${describe(group)}.`);
+  return {parts: parts.filter(({counts}) => counts.selected), selected, removable, troubles};
+}
+
+/**
+ * Goes on after a node has failed, and then throws an error that also says what was done.
+ * @param {"POST" | "DELETE"} method @param {Selection} selection
+ * @param {(sums: Record<string, number>) => string} describeSums
+ */
+async function changeAll(method, {parts, troubles}, describeSums) {
+  const done = [];
+  const failures = [];
+  for (const {node, path, counts} of parts) {
+    try {
+      done.push(JSON.parse(await ask(method, path)));
+    } catch (error) {
+      const {message, text} = /** @type {import("./api.js").Failure} */ (error);
+      // A resend that ends early has counts beside its error.
+      if (text?.startsWith('{"stored"')) done.push({...JSON.parse(text), error: 0});
+      failures.push(`Up to ${count(counts.selected, "letter")} of node ${node} remain: ${message}`);
+    }
+  }
+  const outcome = [describeSums(sumOf(done)), ...failures, ...troubles];
+  if (outcome.length > 1) throw new Error(outcome.join("\n"));
+  return outcome[0];
 }
 
 /** @param {Group} group */
 async function resendGroup(group) {
-  const {paths, selected} = await select(group);
-  const question = `Queue ${count(selected, "dead letter")}${describe(group)} again?`;
-  return (await confirmed(question, "Resend them")) ? resentText(await askAll("POST", paths)) : "";
+  const selection = await select(group);
+  const question = `Queue ${count(selection.selected, "dead letter")}${describe(group)} again?`;
+  return (await confirmed(question, "Resend them")) ? changeAll("POST", selection, resentText) : "";
 }
 
 /**
@@ -121,12 +154,12 @@ async function selectRemovable(group) {
 
 /** @param {Group} group */
 async function discardGroup(group) {
-  const {paths, selected, removable} = await selectRemovable(group);
+  const selection = await selectRemovable(group);
+  const {selected, removable} = selection;
   const question = `${count(removable, "dead letter")}${describe(group)} will be lost for good.`;
   if (!(await confirmed(question, "Discard them"))) return "";
-  const {removed} = await askAll("DELETE", paths);
   const rest = removable < selected ? " Letters that also have another table or error stay." : "";
-  return `${count(removed, "dead letter")} discarded.${rest}`;
+  return changeAll("DELETE", selection, ({removed = 0}) => `${count(removed, "dead letter")} discarded.${rest}`);
 }
 
 /** @param {Group} [group] */
@@ -137,13 +170,15 @@ async function choose(group) {
 
 /** @param {string} name @param {() => Promise<string>} work returns what to tell the user */
 const action = (name, work) =>
-  button(
-    name,
-    attempt(byId("letter-trouble"), async () => {
-      byId("letter-outcome")?.replaceChildren(await work());
-      await refreshPage();
-    }),
-  );
+  actionButton(name, byId("letter-trouble"), async () => {
+    const outcome = /** @type {HTMLElement} */ (byId("letter-outcome"));
+    outcome.replaceChildren();
+    try {
+      outcome.textContent = await work();
+    } finally {
+      refreshPage();
+    }
+  });
 
 /** @param {HTMLElement[]} buttons */
 const actions = (...buttons) => element("span", {class: "actions"}, ...buttons);
@@ -153,7 +188,7 @@ const errorsOf = (error, other) => (other ? `${error}; also: ${other}` : error);
 
 /** @param {Group} group */
 const groupRow = (group) => [
-  group.user || (hasUsers() ? element("i", {}, "others") : ""),
+  group.user || (hasUsers() ? element("i", {}, group.users ? "all users" : "others") : ""),
   group.table,
   errorsOf(group.error, group.otherError) || element("i", {}, "all errors"),
   group.rows,
@@ -182,15 +217,16 @@ function showSummary(queues) {
     return;
   }
   shownSummary = shape;
-  place.replaceChildren(
-    ...full.map((node) =>
+  arrange(
+    place,
+    full.map((node) =>
       element("p", {class: "error"}, `The dead letters of node ${node} are full: it refuses failing requests.`),
     ),
   );
   if (!groups.length) return;
   place.append(
     table(["User", "Table", "Error", "Rows", "Letters", "Actions"], groups.map(groupRow), "Dead letters by error"),
-    element("p", {}, action("Resend all", resendAll)),
+    element("p", {}, action("Resend all…", () => resendGroup(ALL_LETTERS))),
   );
   place.querySelectorAll("tbody tr").forEach((row, i) => row.setAttribute("data-group", selectionOf(groups[i])));
 }
@@ -213,7 +249,7 @@ function letterRow(letter) {
 /** @param {string} node @param {number} total of all its letters */
 async function letterList(node, total) {
   const selection = chosen ? selectionOf(chosen) : "";
-  const text = await ask("GET", `${lettersOf(node)}&limit=${LETTERS_SHOWN_MAX}${selection}`);
+  const text = await ask("GET", `${lettersOf(node)}&limit=${LETTERS_SHOWN_MAX}${selection}`, PATIENCE);
   const rows = text
     .split("\n")
     .filter(Boolean)
@@ -240,10 +276,10 @@ async function showList(queues) {
   if (state === shownList) return;
   const lists = await Promise.all(listed.map(([node, queue]) => letterList(node, queue.dead_letters)));
   shownList = state;
-  byId("letters")?.replaceChildren(
-    chosen ? element("p", {}, action("Show the letters of all groups", choose)) : "",
+  arrange(byId("letters"), [
+    ...(chosen ? [element("p", {}, action("Show the letters of all groups", choose))] : []),
     ...(lists.length ? lists.flat() : [element("p", {}, "The nodes report no dead letters.")]),
-  );
+  ]);
 }
 
 /** @param {Queues} queues @param {() => Promise<void>} refresh asks the nodes again */
@@ -257,6 +293,7 @@ export async function showLetters(queues, refresh) {
   lastLetters = queues
     .filter(([, queue]) => queue.dead_letters)
     .map(([node, queue]) => ({node, last: queue.last_dead_letter}));
+  silentNodes = queues.filter(([, queue]) => queue.error).map(([node]) => node);
   // Somebody else has resent or discarded letters.
   if (groups.reduce((sum, each) => sum + each.letters, 0) < before) shownList = "";
   showSummary(queues);

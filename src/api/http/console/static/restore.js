@@ -1,12 +1,14 @@
 // The page that loads a file into the database.
 
 import {ask, errorIn, inPlainEnglish, transfer} from "./api.js";
-import {attempt, byId, bytes, confirmed} from "./page.js";
+import {attempt, byId, bytes, confirmed, element} from "./page.js";
 
-const HOME_AFTER_MS = 10000;
+const UNAUTHORIZED = 401;
 const DATABASE_HEAD = "SQLite format 3\0";
 
 let chosen = null;  // {name, content, path, type}
+let choosing;  // the file that the user has picked last
+let isLoading = false;
 
 // The first bytes, each as the character with its number.
 const startOf = async (blob) =>
@@ -22,30 +24,57 @@ async function unpacked(file) {
   }
 }
 
-async function choose(file) {
-  const submit = byId("load").querySelector("button");
-  submit.disabled = true;
-  chosen = null;
-  byId("method").textContent = "";
-  byId("progress").textContent = "";
-  if (!file) return;
+// Text has no control characters, unless it begins with the mark of UTF-16.
+const isBinary = (start) =>
+  !/^(\xff\xfe|\xfe\xff)/.test(start) && [...start].some((each) => each < " " && !"\t\n\f\r".includes(each));
+
+// The number of members, if the user may know it.
+const countNodes = () => ask("GET", "/nodes?ver=2&nonvoters&timeout=2s").then(
+  (text) => JSON.parse(text).nodes.length,
+  (failure) => {
+    if (failure.status !== UNAUTHORIZED) throw failure;
+  });
+
+// How a file will be loaded. Throws if it is no backup.
+async function planFor(file) {
+  const {name} = file;
   const content = await unpacked(file);
-  const is = `${file.name}, ${bytes(content.size)}, is`;
-  if (await startOf(content) === DATABASE_HEAD) {
-    const {nodes} = JSON.parse(await ask("GET", "/nodes?ver=2&nonvoters&timeout=2s"));
-    const path = nodes.length === 1 ? "/boot" : "/db/load";
-    chosen = {name: file.name, content, path, type: "application/octet-stream"};
-    byId("method").textContent = `${is} an SQLite database. It will replace the whole database ` +
-      (nodes.length === 1 ? "of this node" : `of all ${nodes.length} nodes`) + `, through ${path}.`;
-  } else if (/\.(csv|tsv|xlsx?|ods)(\.gz)?$/i.test(file.name)) {
-    throw new Error(`${file.name} is a table, and not a database or SQL. The shell imports CSV files: ` +
-      ".import FILE TABLE");
-  } else {
-    chosen = {name: file.name, content, path: "/db/load", type: "text/plain"};
-    byId("method").textContent = `${is} SQL text. Its statements will be executed, through /db/load.`;
+  const start = await startOf(content);
+  const is = `${name}, ${bytes(content.size)}, is`;
+  if (start === DATABASE_HEAD) {
+    const nodes = await countNodes();
+    const path = nodes === 1 ? "/boot" : "/db/load";
+    return {name, content, path, type: "application/octet-stream",
+            method: `${is} an SQLite database. It will replace the whole database ` +
+              `${nodes === 1 ? "of this node" : `of all ${nodes ? `${nodes} ` : ""}nodes`}, through ${path}.`};
   }
-  submit.disabled = false;
+  if (!start) throw new Error(`${name} is empty.`);
+  if (/\.(csv|tsv|xlsx?|ods)(\.gz)?$/i.test(name)) {
+    throw new Error(`${name} is a table, and not a database or SQL. The shell imports CSV files: .import FILE TABLE`);
+  }
+  if (isBinary(start)) throw new Error(`${name} is neither an SQLite database nor SQL text.`);
+  return {name, content, path: "/db/load", type: "text/plain",
+          method: `${is} SQL text. Its statements will be executed, through /db/load.`};
 }
+
+function showChoice(plan) {
+  chosen = plan;
+  byId("method").textContent = plan?.method ?? "";
+  byId("load").querySelector("button").disabled = !plan || isLoading;
+}
+
+async function choose(file) {
+  choosing = file;
+  showChoice(null);
+  if (!isLoading) byId("progress").textContent = "";
+  const plan = file && await planFor(file);
+  if (choosing === file) showChoice(plan);
+}
+
+// A dump has its statements in one transaction, so its last line is COMMIT.
+const isCutOff = async ({content}) =>
+  /^(PRAGMA foreign_keys=OFF;\s+)?BEGIN TRANSACTION;/.test(await content.slice(0, 100).text()) &&
+  !/^(COMMIT|ROLLBACK);/m.test(await content.slice(-10000).text());
 
 async function upload({content, path, type}) {
   const began = Date.now();
@@ -71,21 +100,23 @@ async function upload({content, path, type}) {
 }
 
 async function restore() {
-  const submit = byId("load").querySelector("button");
-  if (!chosen || submit.disabled) return;
-  const {name, type} = chosen;
-  const question = type === "text/plain" ? `Execute the statements in ${name}?`
-    : `Replace the whole database by ${name}? What is in it now will be lost.`;
+  const plan = chosen;
+  if (!plan || isLoading) return;
+  const question = plan.type === "text/plain" ? `Execute the statements in ${plan.name}?`
+    : `Replace the whole database by ${plan.name}? What is in it now will be lost.`;
   if (!await confirmed(question, "Restore")) return;
-  submit.disabled = true;
+  isLoading = true;
+  showChoice(chosen);
   try {
-    await upload(chosen);
+    await upload(plan);
+  } catch (error) {
+    const cause = await isCutOff(plan) ? `${plan.name} is cut off: it ends before its COMMIT.` : `${plan.name}:`;
+    throw new Error(`${cause} ${error.message}`, {cause: error});
   } finally {
-    submit.disabled = false;
+    isLoading = false;
+    showChoice(chosen);
   }
-  byId("progress").textContent = "Done. The status page follows in 10 seconds.";
-  const home = setTimeout(() => { location.hash = "#status"; }, HOME_AFTER_MS);
-  addEventListener("hashchange", () => clearTimeout(home), {once: true});
+  byId("progress").replaceChildren(`Done. ${plan.name} is loaded. `, element("a", {href: "#data"}, "See the data"));
 }
 
 export function startRestore() {

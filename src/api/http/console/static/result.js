@@ -1,13 +1,16 @@
 // Shows what statements returned: rows, which can be sorted, drawn, copied and saved, plans, and errors.
 
+import {canChart} from "./chart_columns.js";
 import {button, copyButton, count, element, save, sortHeads, table} from "./page.js";
-import {canChart, ResultChart} from "./result_chart.js";
+import {ResultChart} from "./result_chart.js";
 import {compare, csv, json} from "./values.js";
 
 const ROWS_SHOWN_MAX = 2000;
 const ROWS_OF_EACH_SHOWN_MAX = 100;  // if there are several results
 const OUTCOMES_SHOWN_MAX = 100;
 const HEADING_CHARACTERS_MAX = 200;
+// Without it, spreadsheets do not take the file for UTF-8.
+const BYTE_ORDER_MARK = "\ufeff";
 const LINES_AT_ONCE = 10000;  // of a file
 
 // The tree that the columns `id` and `parent` of EXPLAIN QUERY PLAN describe.
@@ -27,7 +30,7 @@ export const isPlan = (result) => result.columns?.join() === "id,parent,notused,
 
 // Pauses now and then, so that the page goes on working.
 async function fileOf(lines, type) {
-  const parts = [];
+  const parts = type === "text/csv" ? [BYTE_ORDER_MARK] : [];
   let part = [];
   for (const line of lines) {
     part.push(line);
@@ -62,15 +65,26 @@ export class RowsView {
   #result;
   #sorting = {};
   #chart = null;  // until the user opens it
-  #wantsChart = false;
+  #wantsChart;
+  #choice;
+  #onChart;
   #summary = element("span");
   #table = element("div");
   #modes = element("span", {class: "segments", role: "group", "aria-label": "Show as"},
                    button("Table", () => this.#choose(false)), button("Chart", () => this.#choose(true)));
 
-  /** @param {{label: string, rowsMax: number}} [shown] the name for screen readers, and the length */
-  constructor(shown = {label: "Result", rowsMax: ROWS_SHOWN_MAX}) {
-    this.#shown = shown;
+  /**
+   * @param {object} [options]
+   * @param {string} [options.label] the name for screen readers
+   * @param {number} [options.rowsMax] of the table
+   * @param {import("./chart_choice.js").Choice} [options.chart] begin with this chart
+   * @param {() => void} [options.onChart] the user has opened, changed or closed the chart
+   */
+  constructor({label = "Result", rowsMax = ROWS_SHOWN_MAX, chart, onChart} = {}) {
+    this.#shown = {label, rowsMax};
+    this.#wantsChart = Boolean(chart);
+    this.#choice = chart ?? {};
+    this.#onChart = onChart;
     const saveButton = (name, write, file, type) =>
       button(name, async () => save(await fileOf(write(this.#result), type), file));
     this.element = element("div", {class: "rows", hidden: true},
@@ -94,9 +108,14 @@ export class RowsView {
     return this;
   }
 
-  #choose(wantsChart) {
+  /** The user's choices, while the chart is shown. */
+  get chart() { return this.#wantsChart ? this.#choice : undefined; }
+
+  #choose(wantsChart, choice = this.#choice) {
     this.#wantsChart = wantsChart;
+    this.#choice = choice;
     this.#draw();
+    this.#onChart?.();
   }
 
   #draw() {
@@ -111,7 +130,8 @@ export class RowsView {
     this.#modes.hidden = !isChart && !canChart(this.#result);
     this.#modes.firstChild.setAttribute("aria-pressed", !isChart);
     this.#modes.lastChild.setAttribute("aria-pressed", isChart);
-    const view = isChart ? (this.#chart ??= new ResultChart()).element : this.#table;
+    if (isChart) this.#chart ??= new ResultChart({choice: this.#choice, onChoice: (each) => this.#choose(true, each)});
+    const view = isChart ? this.#chart.element : this.#table;
     if (!view.parentNode) this.element.lastChild.replaceWith(view);
     if (isChart) this.#chart.show({columns, values: sorted});
     else this.#drawTable(sorted.slice(0, rowsMax));

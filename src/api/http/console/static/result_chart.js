@@ -1,86 +1,42 @@
 // @ts-check
 // A result as a chart: lines over a time, or bars for labels.
 //
-//   const chart = new ResultChart();
+//   const chart = new ResultChart({onChoice: () => chart.show(result)});
 //   place.append(chart.element);
-//   chartButton.hidden = !canChart(result);
 //   chart.show(result);  // again for each new result: the user's choice of columns stays
 
 import {STYLES} from "./chart.js";
+import {axesOf, columnsOf, fitsAmong, fitsChart, kindsOf, medianOf, ROWS_MAX, timeOf} from "./chart_columns.js";
 import {count, element} from "./page.js";
 import {barPlot, TimePlot} from "./plots.js";
+import {zoneSelect} from "./time_zone.js";
 import {isNumber, textOf} from "./values.js";
 
-const ROWS_MAX = 10000;
 const BARS_MAX = 100;  // rows
 
-const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d:\d\d)?)?$/;
-const NAME_OF_TIME = /time|date|epoch|(^|_)(t|ts|at|second|minute|hour|day|bucket|created)(_|$)/i;
 const NAME_OF_KEY = /(^|_)((row)?id|seq|sequence|key)$/i;
+const CHOOSE_COLUMN = "Choose a column with numbers.";
 const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
+const GAP_FACTOR = 3;  // times as long as is usual between two buckets of a line
 
-/** @typedef {{columns?: string[], values?: any[][]}} Result of a query, with `blob_array` */
-/** @typedef {"time" | "number" | "label" | "other"} Kind */
-/** @typedef {import("./plots.js").Line} Line */
-/**
- * @typedef {object} Choice the user's, as names of columns
- * @property {string} axis
- * @property {string | null} [split] null: none. It is missing while the chart suggests one
- * @property {string[]} drawn
- */
+/** @import {Choice} from "./chart_choice.js" */
+/** @import {Kind, Result} from "./chart_columns.js" */
+/** @import {Line, Point} from "./plots.js" */
+/** @typedef {{time: number, label: unknown, values: any[]}} Entry of the drawn columns */
 
 /**
- * @param {unknown} value a time as SQLite writes it, or Unix time in s, ms, µs or ns
- * @returns {number} milliseconds since 1970, or NaN. As in SQLite, a time without a zone is UTC.
+ * A bucket without rows is no gap if the line has many such, as that of a device that rarely reports.
+ * @param {Point[]} points @returns {Point[]}
  */
-function timeOf(value) {
-  if (isNumber(value)) {
-    // Between 1979 and 2128, the size tells the unit.
-    return [1e3, 1, 1e-3, 1e-6].map((scale) => Number(value) * scale)
-      .find((ms) => ms > 3e11 && ms < 5e12) ?? NaN;
-  }
-  const parts = typeof value === "string" && ISO_TIME.exec(value);
-  return parts ? Date.parse(`${parts[1]}T${parts[2] ?? "00:00"}${parts[3] ?? "Z"}`) : NaN;
+function withGaps(points) {
+  const distances = points.slice(1).map(({time}, i) => time - points[i].time);
+  const longest = distances.length && GAP_FACTOR * medianOf(distances);
+  return points.flatMap((point, i) =>
+    (distances[i] > longest ? [point, {time: point.time + distances[i] / 2, value: null}] : [point]));
 }
 
-/**
- * The values decide, because an expression has no declared type.
- * @param {Result} result
- * @returns {Kind[]}
- */
-function kindsOf({columns = [], values = []}) {
-  const rows = values.slice(0, ROWS_MAX);
-  return columns.map((name, column) => {
-    const known = rows.map((row) => row[column]).filter((value) => value !== null);
-    if (!known.length) return "other";
-    const areTimes = known.every((value) => !Number.isNaN(timeOf(value)));
-    if (known.every(isNumber)) return areTimes && NAME_OF_TIME.test(name) ? "time" : "number";
-    if (!known.every((value) => typeof value === "string")) return "other";
-    return areTimes ? "time" : "label";
-  });
-}
-
-/** @type {(kinds: Kind[], ...wanted: Kind[]) => number[]} */
-const columnsOf = (kinds, ...wanted) =>
-  wanted.flatMap((kind) => kinds.flatMap((each, column) => (each === kind ? [column] : [])));
-
-/**
- * The columns that can be the axis, best first.
- * @type {(kinds: Kind[]) => number[]}
- */
-const axesOf = (kinds) => columnsOf(kinds, "time", "label", "number");
-
-/**
- * A number may be the label of others, as a year is.
- * @type {(kinds: Kind[]) => boolean}
- */
-const fitsChart = (kinds) => kinds.includes("number") && axesOf(kinds).length > 1;
-
-/**
- * Whether the result has numbers, and a time or a label for them.
- * @type {(result: Result) => boolean}
- */
-export const canChart = (result) => fitsChart(kindsOf(result));
+/** @param {number} odd @param {string} what */
+const skippedNote = (odd, what) => (odd ? `The chart skips ${count(odd, "row")} whose ${what}.` : "");
 
 /** @type {(value: unknown) => string} */
 const labelOf = (value) => (value === null ? "NULL" : textOf(value));
@@ -92,6 +48,7 @@ export class ResultChart {
   #timePlot = new TimePlot();
   #keys;
   #isSparse;
+  #isNewestFirst;
   #choice;
   #onChoice;
   /** @type {string[]} */
@@ -111,11 +68,15 @@ export class ResultChart {
   element = element("figure", {class: "chart result-chart"}, this.#controls, this.#place, this.#note);
 
   /**
-   * @param {{keys?: string[], isSparse?: boolean, choice?: Choice, onChoice?: (choice: Choice) => void}} [options]
-   *   `keys` names columns that are no measurements. `isSparse`: a NULL means that the row is about something
-   *   else, and is no gap in a line. `choice` is from an earlier chart.
+   * @param {object} options
+   * @param {string[]} [options.keys] columns that are no measurements
+   * @param {boolean} [options.isSparse] a NULL means that the row is about something else, and is no gap in a line
+   * @param {boolean} [options.isNewestFirst] of two rows with the same time, the first is the later one
+   * @param {Choice} [options.choice]
+   * @param {(choice: Choice) => void} options.onChoice must have the chart drawn again
    */
-  constructor({keys = [], isSparse = false, choice, onChoice} = {}) {
+  constructor({keys = [], isSparse = false, isNewestFirst = false, choice = {}, onChoice}) {
+    this.#isNewestFirst = isNewestFirst;
     this.#choice = choice;
     this.#onChoice = onChoice;
     this.#keys = keys;
@@ -124,13 +85,21 @@ export class ResultChart {
 
   /** @param {Result} result one that cannot be drawn gets a sentence that says so */
   show(result) {
+    if (this.choose(result)) this.#draw();
+  }
+
+  /**
+   * Chooses the columns by these rows, without drawing them. Returns false if they fit no chart.
+   * @param {Result} result
+   */
+  choose(result) {
     const {columns = [], values = []} = result;
     const kinds = kindsOf(result);
     this.#rows = values;
     this.#controls.hidden = !fitsChart(kinds);
     if (this.#controls.hidden) {
       this.#showNothing(values.length ? "A chart needs numbers, and a time or a label." : "No rows");
-      return;
+      return false;
     }
     if (JSON.stringify([columns, kinds]) !== JSON.stringify([this.#columns, this.#kinds])) {
       this.#columns = columns;
@@ -138,30 +107,56 @@ export class ResultChart {
       if (!this.#restoreChoice()) this.#suggest(axesOf(kinds)[0]);
       this.#showControls();
     }
-    this.#draw();
+    return true;
+  }
+
+  /** The names of the chosen columns and a typical value of the axis, if that is a time. */
+  get overTime() {
+    if (this.#controls.hidden || this.#kinds[this.#axis] !== "time") return undefined;
+    const times = this.#rows.map((row) => row[this.#axis]).filter((value) => !Number.isNaN(timeOf(value)));
+    return {axis: this.#columns[this.#axis], split: this.#columns[this.#split], sample: times[times.length >> 1],
+            drawn: this.#drawnColumns.map((column) => this.#columns[column])};
+  }
+
+  /**
+   * Draws buckets of the columns that `overTime` names, in place of the rows.
+   * @param {Entry[]} buckets
+   * @param {{times: number[], odd: number, note: string}} about `times` are the ends of the axis, and `odd` counts
+   *   the values that are no numbers
+   */
+  showBuckets(buckets, {times, odd, note}) {
+    const lines = this.#linesOf(buckets, true).map(({name, points}) => ({name, points: withGaps(points)}));
+    if (!lines.length) {
+      this.#showNothing(this.#drawnColumns.length ? "There are no values in this time." : CHOOSE_COLUMN);
+      return;
+    }
+    this.#drawLines(lines, times);
+    const limit = lines.length > STYLES ? `The chart shows only the first ${STYLES} lines: add a filter for others.` : "";
+    this.#note.textContent = [note, limit, skippedNote(odd, "value is no number")].join(" ").trim();
   }
 
   /** Returns false unless the user has chosen columns, and this result has them. */
   #restoreChoice() {
-    if (!this.#choice) return false;
+    if (this.#choice.axis === undefined) return false;
     const axis = this.#columns.indexOf(this.#choice.axis);
-    const drawn = this.#choice.drawn.map((name) => this.#columns.indexOf(name));
+    const drawn = (this.#choice.drawn ?? []).map((name) => this.#columns.indexOf(name));
     if (!axesOf(this.#kinds).includes(axis) || drawn.some((column) => this.#kinds[column] !== "number")) return false;
     this.#axis = axis;
     this.#drawn = new Set(drawn);
-    const split = this.#columns.findIndex((name) => name === this.#choice?.split);
+    const split = this.#columns.findIndex((name) => name === this.#choice.split);
     if (this.#choice.split === undefined) this.#split = this.#bestSplit(drawn[0]);
     else this.#split = this.#splits.includes(split) ? split : -1;
     return true;
   }
 
   #drawChoice() {
-    const drawn = [...this.#drawn].map((column) => this.#columns[column]);
-    const isSuggested = this.#split === this.#bestSplit([...this.#drawn][0]);
-    const split = isSuggested ? undefined : this.#columns[this.#split] ?? null;
-    this.#choice = {axis: this.#columns[this.#axis], split, drawn};
-    this.#onChoice?.(this.#choice);
-    this.#draw();
+    this.#change({axis: this.#columns[this.#axis], drawn: [...this.#drawn].map((column) => this.#columns[column])});
+  }
+
+  /** @param {Choice} part */
+  #change(part) {
+    this.#choice = {...this.#choice, ...part};
+    this.#onChoice(this.#choice);
   }
 
   /** @param {string} reason */
@@ -196,6 +191,7 @@ export class ResultChart {
     /** @type {(name: string, axis: number, value?: number) => void} */
     const suggestAnew = (name, axis, value) => {
       this.#suggest(axis, value);
+      this.#choice = {...this.#choice, split: undefined};
       this.#showControls();
       this.#controls.querySelector(`[aria-label="${name}"]`)?.focus();
     };
@@ -204,10 +200,14 @@ export class ResultChart {
     this.#controls.replaceChildren(
       this.#select("Axis", axesOf(this.#kinds), this.#axis, (column) => suggestAnew("Axis", column)),
       this.#splits.length < 2 ? ""
-        : this.#select("Split by", [-1, ...this.#splits], this.#split, (column) => { this.#split = column; }),
+        : this.#select("Split by", [-1, ...this.#splits], this.#split, (column) => {
+          this.#split = column;
+          this.#choice = {...this.#choice, split: this.#columns[column] ?? null};
+        }),
       ...numbers.length <= CHECKBOXES_MAX ? numbers.map((column) => this.#checkbox(column))
         : [this.#select("Value", drawn < 0 ? [-1, ...numbers] : numbers, drawn, (column) =>
-          suggestAnew("Value", this.#axis, column < 0 ? undefined : column))]);
+          suggestAnew("Value", this.#axis, column < 0 ? undefined : column))],
+      this.#kinds[this.#axis] === "time" ? zoneSelect(this.#choice.zone, (zone) => this.#change({zone})) : "");
   }
 
   /**
@@ -232,8 +232,8 @@ export class ResultChart {
    * @returns {HTMLElement}
    */
   #select(name, columns, chosen, choose) {
-    const select = /** @type {HTMLSelectElement} */ (element("select", {"aria-label": name}, ...columns.map((column) =>
-      element("option", {selected: column === chosen}, this.#columns[column] ?? "nothing"))));
+    const select = /** @type {HTMLSelectElement} */ (element("select", {"aria-label": name, "data-focus": name},
+      ...columns.map((column) => element("option", {selected: column === chosen}, this.#columns[column] ?? "nothing"))));
     select.addEventListener("change", () => {
       choose(columns[select.selectedIndex]);
       this.#drawChoice();
@@ -250,53 +250,68 @@ export class ResultChart {
       if (!this.#drawn.delete(column)) this.#drawn.add(column);
       this.#drawChoice();
     };
-    const input = element("input", {type: "checkbox", checked: this.#drawn.has(column), change});
+    const input = element("input", {type: "checkbox", checked: this.#drawn.has(column), change,
+                                    "data-focus": `draw ${this.#columns[column]}`});
     return element("label", {}, input, " ", this.#columns[column]);
   }
 
+  get #drawnColumns() {
+    return [...this.#drawn].filter((column) => column !== this.#split).sort((a, b) => a - b);
+  }
+
   #draw() {
-    const drawn = [...this.#drawn].filter((column) => column !== this.#split).sort((a, b) => a - b);
+    const drawn = this.#drawnColumns;
     if (!drawn.length) {
-      this.#showNothing("Choose a column with numbers.");
+      this.#showNothing(CHOOSE_COLUMN);
       return;
     }
     const isOverTime = this.#kinds[this.#axis] === "time";
     const rows = this.#rows.slice(0, isOverTime ? ROWS_MAX : BARS_MAX);
     const limits = rows.length < this.#rows.length
       ? [`${rows.length.toLocaleString("en")} of ${count(this.#rows.length, "row")}`] : [];
+    const odd = rows.filter((row) => drawn.some((column) => row[column] !== null && !isNumber(row[column])));
+    const notes = [skippedNote(odd.length, "value is no number")];
+    /** @param {any[]} row */
+    const valuesOf = (row) => drawn.map((column) => row[column]);
     if (isOverTime) {
-      const lines = this.#linesOf(rows, drawn);
+      const entries = (this.#isNewestFirst ? rows.toReversed() : rows).filter((row) => row[this.#axis] !== null)
+        .map((row) => ({time: timeOf(row[this.#axis]), label: row[this.#split], values: valuesOf(row)}));
+      const fits = fitsAmong(entries.map(({time}) => time));
+      const fitting = entries.filter(({time}) => fits(time));
+      notes.push(skippedNote(entries.length - fitting.length, "time is far from the others"));
+      const lines = this.#linesOf(fitting, this.#isSparse);
       if (lines.length > STYLES) limits.push(`${STYLES} of ${count(lines.length, "line")}`);
-      if (!this.#timePlot.element.parentNode) this.#place.replaceChildren(this.#timePlot.element);
-      this.#timePlot.show(lines.slice(0, STYLES));
+      this.#drawLines(lines);
     } else {
       this.#place.replaceChildren(barPlot(drawn.map((column) => this.#columns[column]), rows.map((row) =>
-        ({label: labelOf(row[this.#axis]), values: drawn.map((column) => row[column])}))));
+        ({label: labelOf(row[this.#axis]), values: valuesOf(row).map((each) => (isNumber(each) ? each : null))}))));
     }
-    this.#note.textContent = limits.length ? `The chart shows the first ${limits.join(", and ")}.` : "";
+    this.#note.textContent =
+      [limits.length ? `The chart shows the first ${limits.join(", and ")}.` : "", ...notes].filter(Boolean).join(" ");
+  }
+
+  /** @param {Line[]} lines @param {number[]} [times] */
+  #drawLines(lines, times) {
+    if (!lines.length) this.#place.replaceChildren();
+    else if (!this.#timePlot.element.parentNode) this.#place.replaceChildren(this.#timePlot.element);
+    this.#timePlot.show(lines.slice(0, STYLES), {zone: this.#choice.zone, times});
   }
 
   /**
-   * @param {any[][]} rows
-   * @param {number[]} drawn
+   * @param {Entry[]} entries
+   * @param {boolean} skipsNull or else it is a gap
    * @returns {Line[]} ordered by name, so that each keeps its colour when new rows arrive
    */
-  #linesOf(rows, drawn) {
-    const timed = rows.filter((row) => row[this.#axis] !== null)
-      .map((row) => ({row, time: timeOf(row[this.#axis])})).sort((a, b) => a.time - b.time);
-    /** @type {Map<string, typeof timed>} */
-    const groups = new Map();
-    for (const each of timed) {
-      const label = this.#split < 0 ? "" : labelOf(each.row[this.#split]);
-      if (!groups.has(label)) groups.set(label, []);
-      groups.get(label)?.push(each);
-    }
+  #linesOf(entries, skipsNull) {
+    const groups = Map.groupBy(entries.toSorted((a, b) => a.time - b.time),
+                               ({label}) => (this.#split < 0 ? "" : labelOf(label)));
+    const names = this.#drawnColumns.map((column) => this.#columns[column]);
     const {compare} = new Intl.Collator("en", {numeric: true});
     return [...groups].sort(([a], [b]) => compare(a, b)).flatMap(([label, group]) =>
-      drawn.map((column) => ({
-        name: label && drawn.length === 1 ? label : `${label} ${this.#columns[column]}`.trim(),
-        points: group.map(({row, time}) => ({time, value: row[column]}))
-          .filter(({value}) => value !== null || !this.#isSparse),
+      names.map((name, i) => ({
+        name: label && names.length === 1 ? label : `${label} ${name}`.trim(),
+        points: group.map(({time, values}) => ({time, value: values[i]}))
+          .filter(({value}) => isNumber(value) || (value === null && !skipsNull)),
       }))).filter(({points}) => points.length);
   }
 }

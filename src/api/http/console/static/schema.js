@@ -3,8 +3,8 @@
 
 import {quoted, run, runOne} from "./api.js";
 import {linkTo} from "./data_place.js";
-import {attempt, button, byId, confirmed, copyButton, count, element, recall, remember,
-  table} from "./page.js";
+import {actionButton, arrange, attempt, byId, confirmed, copyButton, count, element, keepInUrl, recall,
+  remember, table} from "./page.js";
 
 const SHOWN_AT_ONCE = 100;
 const COUNTED_AT_ONCE = 10;
@@ -12,6 +12,9 @@ const COUNTED_AT_ONCE = 10;
 const OBJECTS = "SELECT type, name, tbl_name FROM sqlite_master " +
   "WHERE name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";
 const COLUMNS = "SELECT name, type, \"notnull\", dflt_value, pk, hidden FROM pragma_table_xinfo(?)";
+// SQLite lists the indexes of UNIQUE constraints under names of its own, and without their text.
+const UNIQUE = `SELECT group_concat(c.name, ', ' ORDER BY c.seqno) FROM pragma_index_list(?) i,
+  pragma_index_info(i.name) c WHERE i.origin = 'u' GROUP BY i.name`;
 const TEXTS = "SELECT type, name, sql FROM sqlite_master WHERE name IN (SELECT value FROM json_each(?))";
 // The tables whose rows a foreign key action can reach from a table.
 const REACHED = `WITH RECURSIVE
@@ -25,7 +28,8 @@ const REACHED = `WITH RECURSIVE
 const inOrder = new Intl.Collator("en", {numeric: true}).compare;  // t2 comes before t10
 const isRead = (object) => object.type === "table" || object.type === "view";
 
-let objects = [];
+let objects;  // missing until they were read
+let counting = new AbortController();
 let items = [];  // of those that are shown: {object, details, summary, number, isFilled}
 let shownMax = SHOWN_AT_ONCE;
 
@@ -41,13 +45,13 @@ async function cascadeWarning({type, name}) {
 }
 
 function dropButton(object) {
-  return button(`Drop this ${object.type}`, attempt(byId("schema-trouble"), async () => {
+  return actionButton(`Drop this ${object.type}`, byId("schema-trouble"), async () => {
     const question = `Drop the ${object.type} “${object.name}”? ${await cascadeWarning(object)}` +
       "If history is on, you can undo this on the History page.";
     if (!await confirmed(question, "Drop")) return;
     await runOne("/db/execute", `DROP ${object.type.toUpperCase()} ${quoted(object.name)}`);
     await refresh();
-  }), {class: "danger"});
+  }, {class: "danger"});
 }
 
 function columnsTable(object, result) {
@@ -58,22 +62,26 @@ function columnsTable(object, result) {
                `Columns of ${object.name}`);
 }
 
-function relatives(object) {
-  const ours = objects.filter((each) => each.table === object.name && !isRead(each));
-  return ours.map((each) => element("li", {}, `${each.type} ${each.name}`));
+// SQLite ignores the case of ASCII letters in names.
+const folded = (name) => name.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+
+function relatives(object, {values: unique = []}) {
+  const ours = objects.filter((each) => folded(each.table) === folded(object.name) && !isRead(each));
+  return [...unique.map(([columns]) => `unique (${columns})`), ...ours.map((each) => `${each.type} ${each.name}`)]
+    .map((text) => element("li", {}, text));
 }
 
-function fill(item, columns, sql) {
+function fill(item, [columns, unique] = [], sql = "") {
   const {object} = item;
   const body = element("div", {class: "body"});
   if (isRead(object)) body.append(columnsTable(object, columns));
   else body.append(element("p", {}, "On ", element("bdi", {}, object.table)));
-  if (object.type === "table") body.append(element("ul", {class: "relatives"}, ...relatives(object)));
+  if (isRead(object)) body.append(element("ul", {class: "relatives"}, ...relatives(object, unique)));
   if (sql) body.append(element("pre", {tabindex: "0"}, sql));
   const link = element("a", {href: linkTo({table: object.name, filters: []})}, "Open in Data");
   body.append(element("p", {class: "buttons"}, isRead(object) ? link : "",
                       sql ? copyButton("Copy the SQL", () => sql) : "", dropButton(object)));
-  item.details.replaceChildren(item.summary, body);
+  arrange(item.details, [item.summary, body]);
 }
 
 // Opens the items, and fills those that are empty yet, with one request for all.
@@ -86,11 +94,11 @@ async function open(wanted) {
   try {
     const {results} = await run("/db/query", [
       [TEXTS, JSON.stringify(empty.map((item) => item.object.name))],
-      ...read.map((item) => [COLUMNS, item.object.name])]);
+      ...read.flatMap((item) => [[COLUMNS, item.object.name], [UNIQUE, item.object.name]])]);
     if (results[0].error) throw new Error(results[0].error);
     const texts = new Map((results[0].values ?? []).map(([type, name, sql]) =>
       [`${type} ${name}`, sql]));
-    const columns = new Map(read.map((item, i) => [item, results[i + 1]]));
+    const columns = new Map(read.map((item, i) => [item, results.slice(2 * i + 1, 2 * i + 3)]));
     for (const item of empty) {
       fill(item, columns.get(item), texts.get(`${item.object.type} ${item.object.name}`));
     }
@@ -113,16 +121,21 @@ function makeItem(object) {
   return item;
 }
 
-// A few at a time, so that the first ones need not wait for the largest.
+// A few at a time, so that the first ones need not wait for the largest. It ends the scans of an earlier call.
 async function countRows() {
-  const mine = items;
+  counting.abort();
+  counting = new AbortController();
+  const {signal} = counting;
   const left = items.filter((item) => isRead(item.object) && !item.number.textContent);
-  while (left.length && items === mine && byId("count-rows").checked) {
+  while (left.length && !byId("schema").hidden) {
     const some = left.splice(0, COUNTED_AT_ONCE);
-    const {results} = await run("/db/query?level=none", some.map((item) =>
-      `SELECT COUNT(*) FROM ${quoted(item.object.name)}`));
+    const statements = some.map((item) => `SELECT COUNT(*) FROM ${quoted(item.object.name)}`);
+    const reply = await run("/db/query?level=none", statements, {signal}).catch((error) => {
+      if (!signal.aborted) throw error;
+    });
+    if (signal.aborted) return;
     some.forEach((item, i) => {
-      const {error, values} = results[i];
+      const {error, values} = reply.results[i];
       item.number.textContent = error ? "cannot be read" : count(values[0][0], "row");
     });
   }
@@ -138,7 +151,7 @@ function show() {
   const matching = filtered();
   const before = new Map(items.map((item) => [item.object, item]));
   items = matching.slice(0, shownMax).map((object) => before.get(object) ?? makeItem(object));
-  byId("objects").replaceChildren(...items.map((item) => item.details));
+  arrange(byId("objects"), items.map((item) => item.details));
   const left = matching.length - items.length;
   byId("more").hidden = !left;
   byId("more").textContent = `Show ${Math.min(left, SHOWN_AT_ONCE)} more of ${left.toLocaleString("en")}`;
@@ -150,7 +163,8 @@ function show() {
 
 function showFromBeginning() {
   shownMax = SHOWN_AT_ONCE;
-  return show();
+  keepInUrl("schema", {kind: kind() !== "table" && kind(), filter: byId("filter").value});
+  return objects ? show() : refresh();
 }
 
 // Leaves open what was open, and fills it before it is shown, so that the page does not jump.
@@ -170,14 +184,15 @@ async function refresh() {
   await show();
 }
 
-// Returns what brings the page up to date.
+// Returns what opens the page with the parameters of a URL.
 export function startSchema() {
   const trouble = byId("schema-trouble");
   const counts = byId("count-rows");
   counts.checked = recall("count", false);
   counts.addEventListener("change", attempt(trouble, async () => {
     remember("count", counts.checked);
-    if (counts.checked) return countRows();
+    if (counts.checked) return objects ? countRows() : refresh();
+    counting.abort();
     for (const item of items) item.number.textContent = "";
     return undefined;
   }));
@@ -192,5 +207,14 @@ export function startSchema() {
   byId("collapse").addEventListener("click", () => {
     for (const item of items) item.details.open = false;
   });
-  return attempt(trouble, refresh);
+  addEventListener("hashchange", () => {
+    if (!location.hash.startsWith("#schema")) counting.abort();
+  });
+  return attempt(trouble, (parameters) => {
+    const query = new URLSearchParams(parameters);
+    const inputs = [...byId("kinds").elements];
+    (inputs.find((input) => input.value === query.get("kind")) ?? inputs[0]).checked = true;
+    byId("filter").value = query.get("filter") ?? "";
+    return refresh();
+  });
 }

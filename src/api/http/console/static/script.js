@@ -135,8 +135,15 @@ export async function runScript(text, {atomic, options, signal, isDry = false}) 
   return {outcomes: outcomes.length ? outcomes : [{sql: text, result: {}}], seconds: time, preview, write};
 }
 
-// The plan of one statement. If it has parameters, they are NULL.
+// The plan of a text. If it has parameters, they are NULL. Each of its statements gets its own EXPLAIN, or
+// those after the first would run.
 export async function explain(sql, options) {
+  const plans = [];
+  for (const statement of await statementsOf(sql, options?.signal)) plans.push(await explainOne(statement, options));
+  return plans;
+}
+
+async function explainOne(sql, options) {
   const text = /^explain\b/i.test(sql) ? sql : `EXPLAIN QUERY PLAN ${sql}`;
   // This node's own copy will do, and there need not be a leader.
   const send = async (...parameters) =>

@@ -1,15 +1,16 @@
 // The page about how the node and its cluster are.
 
 import {ask} from "./api.js";
-import {seconds} from "./chart.js";
-import {MetricChart} from "./metric_chart.js";
-import {History, parseMetrics} from "./metrics.js";
-import {byId, bytes, copyButton, count, duration, element, recall, remember, showError,
-  sortHeads, table} from "./page.js";
+import {forgetState, repeat, report, showState} from "./health.js";
+import {MinutesChoice} from "./metric_chart.js";
+import {byId, bytes, copyButton, count, duration, element, keepInUrl, recall, remember, sortHeads,
+  table} from "./page.js";
+import {PATIENCE, Staleness} from "./poll.js";
+import {figures as chartFigures, readMetrics, showCharts} from "./status_charts.js";
 
 const STATUS_MS = 5000;
 const METRICS_MS = 2000;
-const WAIT_MS = 8000;
+const UNAUTHORIZED = 401;
 
 const without = (tree, ...names) =>
   Object.fromEntries(Object.entries(tree ?? {}).filter(([name]) => !names.includes(name)));
@@ -30,70 +31,24 @@ const SECTIONS = {
 let nodeStatus = null;
 let nodes = [];
 let sorting = {column: 0, down: false};
+let metrics = {};
+let chartsLoop = null;
 
-// What the whole page has to say, by what found it out. Anything is taken back when it is over.
-const troubles = new Map();
+const staleness = new Staleness("status");
+const range = new MinutesChoice(() => {
+  keepInUrl("status", {minutes: range.parameter});
+  drawCharts();
+});
 
-function report(source, text) {
-  if (text) troubles.set(source, text); else troubles.delete(source);
-  const texts = [...new Set(troubles.values())];
-  showError(byId("trouble"), texts.join("\n"));
-}
-
-let knownState = {text: "", kind: ""};
-const unanswered = new Set();  // the sources whose last request got no response
-
-// While any request finds the node silent, its last state is not shown as its present one.
-function showState(state = knownState) {
-  knownState = state;
-  const {text, kind} = unanswered.size ? {text: "No answer", kind: "bad"} : state;
-  if (byId("state").textContent !== text) byId("state").textContent = text;
-  byId("state").className = `badge ${kind}`;
-}
-
-// Repeats `work` for as long as the page is open, but not while nobody can see it.
-async function repeat(source, every, work) {
-  for (;;) {
-    if (!document.hidden) {
-      try {
-        await work();
-        unanswered.delete(source);
-        report(source, null);
-      } catch (error) {
-        if (error.status === 0) unanswered.add(source); else unanswered.delete(source);
-        report(source, error.message + (error.status === 401 ? " Reload the page to try again."
-          : " This page tries again every few seconds."));
-        // The browser would ask for another login each time.
-        if (error.status === 401) return;
-      } finally {
-        showState();
-      }
-    }
-    await pause(every);
-  }
-}
-
-// Ends early when the page is looked at again.
-function pause(ms) {
-  return new Promise((resolve) => {
-    const wake = () => {
-      clearTimeout(timer);
-      document.removeEventListener("visibilitychange", wake);
-      resolve();
-    };
-    const timer = setTimeout(wake, ms);
-    document.addEventListener("visibilitychange", wake);
-  });
-}
-
-// Replaces what is shown in `place`, but not while somebody selects it to copy it, and not if it
-// would stay the same, so that the focus stays where it is.
+// Replaces what is shown in `place`, but not if it would stay the same, so that the focus stays where it
+// is. While somebody selects it to copy it, it is marked as old instead.
 function renew(place, ...children) {
   const selection = getSelection();
-  if (!selection.isCollapsed && selection.containsNode(place, true)) return;
   const same = children.length === place.childNodes.length &&
     children.every((child, i) => child.isEqualNode(place.childNodes[i]));
-  if (!same) place.replaceChildren(...children);
+  const isHeld = !same && !selection.isCollapsed && selection.containsNode(place, true);
+  place.classList.toggle("held", isHeld);
+  if (!same && !isHeld) place.replaceChildren(...children);
 }
 
 function health() {
@@ -217,7 +172,7 @@ function showNodes() {
 }
 
 async function refreshNodes() {
-  nodes = JSON.parse(await ask("GET", "/nodes?ver=2&timeout=2s&nonvoters", {wait: WAIT_MS})).nodes;
+  nodes = JSON.parse(await ask("GET", "/nodes?ver=2&timeout=2s&nonvoters", PATIENCE)).nodes;
   const silent = nodes.filter((node) => !node.reachable);
   report("nodes", silent.length
     ? `${silent.length} of ${count(nodes.length, "node")} cannot be reached from here: ` +
@@ -229,67 +184,53 @@ async function refreshNodes() {
 async function refreshStatus() {
   try {
     // At first the browser may have to ask for a login, which takes its time.
-    const wait = nodeStatus ? WAIT_MS : undefined;
-    nodeStatus = JSON.parse(await ask("GET", "/status", {wait}));
+    nodeStatus = JSON.parse(await ask("GET", "/status", nodeStatus ? PATIENCE : {}));
+    showFigures();
+    showJobs();
+    showSections();
+    // Not before: a user without the permission would be asked for two logins.
+    chartsLoop ??= repeat("metrics", METRICS_MS, refreshCharts);
+    if (nodeStatus.store?.open) await refreshNodes();
+    staleness.succeed();
   } catch (error) {
-    knownState = {text: "Unknown", kind: "bad"};
-    troubles.clear();  // nobody knows whether they last
+    const isRefused = error.status === UNAUTHORIZED;
+    if (nodeStatus || !isRefused) forgetState();
+    staleness.fail(isRefused ? error.message : "");  // the banner has any other reason
     throw error;
   }
-  showFigures();
-  showJobs();
-  showSections();
-  // Not before: a user without the permission would be asked for two logins.
-  chartsLoop ??= repeat("metrics", METRICS_MS, refreshCharts);
-  if (nodeStatus.store?.open) await refreshNodes();
 }
 
-const charts = {
-  reads: new MetricChart("Reads", "requests per second"),
-  writes: new MetricChart("Writes", "requests per second"),
-  latency: new MetricChart("Latency", "mean time", {format: seconds, axisMin: 0.001}),
-  queue: new MetricChart("Write queue", "requests"),
-  batch: new MetricChart("Batch size", "queued requests per batch"),
-  lag: new MetricChart("Members behind the leader", "log entries"),
-};
-
-const history = new History();
-let chartsLoop = null;
-
 function whoKnowsTheLag() {
-  if (history.leads) return {empty: "The leader has no other members"};
+  if (metrics.rqlite_raft_leader) return {empty: "The leader has no other members"};
   const leader = nodes.find((node) => node.leader);
   if (!leader || leader.id === nodeStatus.store?.node_id) return {empty: "Only the leader knows"};
   return {empty: "Only the leader knows", note: element("span", {}, "See ",
     consoleLink(leader, `the console of ${leader.id}`), ".")};
 }
 
+function drawCharts() {
+  if (!byId("status").hidden) showCharts(range.minutes, whoKnowsTheLag());
+}
+
 async function refreshCharts() {
-  history.add(parseMetrics(await ask("GET", "/metrics", {wait: WAIT_MS})), performance.now());
-  const times = history.points.map((point) => point.time);
-  const line = (name, valueOf) => history.line(name, valueOf);
-  charts.reads.show(times, [line("reads", (at) => at.reads)]);
-  charts.writes.show(times, [line("plain", (at) => at.plainWrites),
-                             line("queued", (at) => at.queuedWrites)]);
-  charts.latency.show(times, [line("reads", (at) => at.readSeconds),
-                              line("plain writes", (at) => at.plainSeconds),
-                              line("queued writes", (at) => at.queuedSeconds)],
-                      {empty: "No requests in the last 5 minutes"});
-  charts.queue.show(times, [line("waiting", (at) => at.waiting),
-                            line("being stored", (at) => at.inFlight)]);
-  charts.batch.show(times, [line("mean", (at) => at.batch)],
-                    {empty: "No queued writes in the last 5 minutes"});
-  charts.lag.show(times, history.lagLines(), whoKnowsTheLag());
-  report("disk", history.value("rqlite_store_stalled")
+  if (!nodeStatus.store?.open) return;
+  metrics = await readMetrics().catch((error) => {
+    staleness.fail("");
+    throw error;
+  });
+  drawCharts();
+  report("disk", metrics.rqlite_store_stalled
     ? "This node cannot store or apply entries. Its disk is probably full."
-    : history.value("rqlite_store_disk_full")
+    : metrics.rqlite_store_disk_full
       ? "The disk is full: no rows can be added. Delete old rows, or enlarge the disk." : null);
-  report("majority", history.value("rqlite_raft_commit_stalled")
+  report("majority", metrics.rqlite_raft_commit_stalled
     ? "No majority of the voters stores what this leader sends: writes do not succeed." : null);
 }
 
+// Returns what opens the page with the parameters of a URL.
 export function startStatus() {
-  byId("charts").append(...Object.values(charts).map((chart) => chart.figure));
+  byId("charts").append(...chartFigures);
+  byId("charts-heading").append(range.element);
   makeSections();
   const nonvoters = byId("nonvoters");
   nonvoters.checked = recall("nonvoters", false);
@@ -297,5 +238,12 @@ export function startStatus() {
     remember("nonvoters", nonvoters.checked);
     showNodes();
   });
-  repeat("status", STATUS_MS, refreshStatus);
+  // Without the permission, the other pages must still learn of an outage.
+  repeat("status", STATUS_MS, refreshStatus)
+    .then(() => repeat("health", STATUS_MS, () => ask("GET", "/health", PATIENCE)));
+  return (parameters) => {
+    range.choose(new URLSearchParams(parameters).get("minutes"));
+    keepInUrl("status", {minutes: range.parameter});
+    drawCharts();
+  };
 }

@@ -5,7 +5,7 @@
 
 import {ask, parseExactly} from "./api.js";
 import {historyPath, JobRunner} from "./history_job.js";
-import {attempt, button, byId, confirmed, count, element, table} from "./page.js";
+import {actionButton, attempt, byId, confirmed, count, element, table} from "./page.js";
 
 const CONFLICT = 409;
 const SERVER_ERROR = 500;
@@ -49,9 +49,11 @@ export async function sendUndo(path, signal = undefined) {
   }
 }
 
-async function undo({write, path}, skip) {
+async function undo({write, path, onlyCopies}, skip) {
   const skipping = skip ? `, and skip ${count(skip, "conflict")}` : "";
-  if (!await confirmed(`Undo write ${write} in the live database${skipping}?`, "Undo")) return;
+  const question = onlyCopies ? `Copy the tables as they were before write ${write}? Nothing is undone.`
+    : `Undo write ${write} in the live database${skipping}?`;
+  if (!await confirmed(question, onlyCopies ? "Copy" : "Undo")) return;
   place.replaceChildren();
   const target = `${path}${path.includes("?") ? "&" : "?"}skip=${skip}`;
   const done = await jobs.run((signal) => sendUndo(target, signal)).catch((failure) => {
@@ -60,17 +62,22 @@ async function undo({write, path}, skip) {
     throw new Error(`${failure.message}\nPreview the undo again. ` +
       "The list of writes shows whether an earlier attempt was stored.");
   }).finally(refreshList);
-  place.append(element("p", {role: "status"},
-    `${done.write ? `Undone by write ${done.write}` : "There was nothing to undo"}: ` +
-    `${count(done.restored, "row")} changed, ${count(done.skipped, "conflict")} skipped.`));
+  place.append(element("p", {role: "status"}, outcomeOf(done, onlyCopies)));
+}
+
+function outcomeOf({write, restored, skipped, schema = []}, onlyCopies) {
+  const copies = schema.filter(({action}) => action === "copy").map(({name}) => name).join(", ");
+  if (onlyCopies && write) return `Copied by write ${write}: ${count(restored, "row")} into ${copies}. Nothing is undone.`;
+  return `${write ? `Undone by write ${write}` : "There was nothing to undo"}: ${count(restored, "row")} changed` +
+    `${copies && ` or copied into ${copies}`}, ${count(skipped, "conflict")} skipped.`;
 }
 
 function undoControls(request, {tables, schema = [], conflict_count: conflicts}) {
   if (!schema.length && !tables.some((each) => each.restore + each.revert + each.remove)) {
     return element("p", {}, conflicts ? "The conflicts leave nothing to undo." : "There is nothing to undo.");
   }
-  const start = button(`Undo write ${request.write}`, attempt(trouble, () => undo(request, conflicts)),
-                       {class: "danger", disabled: conflicts > 0});
+  const start = actionButton(request.onlyCopies ? "Make the copy" : `Undo write ${request.write}`, trouble,
+                             () => undo(request, conflicts), {class: "danger", disabled: conflicts > 0});
   const skips = element("input", {type: "checkbox", change: () => { start.disabled = !skips.checked; }});
   return element("p", {class: "buttons"}, start,
     conflicts ? element("label", {}, skips, ` skip ${count(conflicts, "conflict")}`) : "");
@@ -85,6 +92,7 @@ async function showPreview() {
   const path = historyPath(`/db/undo/${write}`, {
     user: fields.user.value, table: fields.table.value, copy: fields.copy.value,
     whole_rows: fields.whole_rows.checked, inexact: fields.inexact.checked});
+  const onlyCopies = Boolean(fields.copy.value) && !fields.table.value;
   const preview = parseExactly(await jobs.run((signal) => ask("GET", path, {signal})));
   const {tables, schema = [], warnings = []} = preview;
   place.append(
@@ -96,7 +104,7 @@ async function showPreview() {
                           schema.map(({action, type, name}) => [action, type, name]), "Schema changes") : "",
     ...conflictsView(preview),
     ...warnings.map((text) => element("p", {class: "error"}, `Warning: ${text}`)),
-    undoControls({write, path}, preview));
+    undoControls({write, path, onlyCopies}, preview));
   place.scrollIntoView({block: "nearest"});
 }
 

@@ -1,0 +1,163 @@
+"""Charts of readings on the console's Data page: odd rows, time ranges, zones, and links."""
+
+import datetime
+import time
+import zoneinfo
+
+import pytest
+
+from browser import Chromium
+from console import NEEDS_BROWSER, copied
+from data_page import DataPage, link
+from node import eventually
+
+pytestmark = NEEDS_BROWSER
+
+READINGS = "CREATE TABLE r(seq INTEGER PRIMARY KEY, at, device TEXT, celsius, hpa)"
+FORMS = {"seconds": "{}", "milliseconds": "({}) * 1000", "text": "datetime({}, 'unixepoch')"}
+
+# The rows of the last response with buckets.
+SPY = """
+const send = window.fetch;
+window.fetch = async (url, options) => {
+  const response = await send(url, options);
+  if (options.body?.includes("avg(")) window.buckets = (await response.clone().json()).results[0].values;
+  return response;
+};
+"""
+
+
+def legend(browser):
+    return browser.texts(".result-chart .legend li:not(.when)")
+
+
+def toggle(browser, column):
+    browser.run("document.querySelector(`section:not([hidden]) [data-focus='draw ${arguments[0]}']`).click()",
+                column)
+
+
+def chart_of(page, rows):
+    return page(f"{READINGS}; INSERT INTO r(at, device, celsius, hpa) VALUES {rows}", f"{link('r')}&chart")
+
+
+def two_devices(form="{}", days=40):
+    """A reading of each every 10 minutes, up to a minute ago. Its temperature is the hour of the day."""
+    return f"""{READINGS}; WITH n(i) AS (SELECT {days * 144} UNION ALL SELECT i - 1 FROM n WHERE i > 0),
+        t(at) AS (SELECT {int(time.time()) - 60} - 600 * i FROM n)
+        INSERT INTO r(at, device, celsius, hpa)
+        SELECT {form.format('at')}, column1, at / 3600 % 24, column2
+        FROM t, (VALUES('a', 990), ('b', 1010))"""
+
+
+def test_link_and_reload_give_the_same_chart_in_another_profile(page, home):
+    browser = page(two_devices(), f"{link('r')}&chart")
+    grid = DataPage(browser)
+    for name in ("hpa", "celsius"):
+        toggle(browser, name)
+        grid.settle()
+    grid.click("Last day")
+    grid.choose("Time zone", "Asia/Tokyo")
+    browser.wait_for("Asia/Tokyo", ".legend")
+    assert legend(browser) == ["a\n990", "b\n1010"]
+    data_link = browser.run("return location.href")
+    browser.click("Query")
+    browser.type("#sql", "SELECT * FROM r ORDER BY at DESC LIMIT 9")
+    browser.click("Run")
+    browser.click("Chart")
+    for name in ("hpa", "celsius"):
+        toggle(browser, name)
+    query_link = copied(browser, "Copy a link")
+    other = Chromium(home)
+    try:
+        for url, place in [(data_link, "#data"), (query_link, "#query")]:
+            other.open(url)
+            other.reload()
+            eventually(lambda: other.texts(f"{place} .legend li:not(.when)") == ["a\n990", "b\n1010"])
+        other.open(data_link)
+        other.wait_for("Asia/Tokyo", "#data .legend")
+    finally:
+        other.stop()
+
+
+def test_link_to_a_chart_cannot_write(page, shared):
+    browser = page(tab="query?sql=DELETE%20FROM%20customers&chart")
+    browser.wait_for("A link runs only queries.", "#query-trouble")
+    assert shared.client.value("SELECT count(*) FROM customers") == 3
+
+
+@pytest.mark.parametrize("odd, note", [
+    ("(5, 'a', 9, 0)", "time is far from the others"),
+    ("(946684800, 'a', 9, 0)", "time is far from the others"),
+    ("(1767225700, 'a', 'nan', 0)", "value is no number")])
+def test_odd_row_is_skipped_with_a_note(page, odd, note):
+    browser = chart_of(page, f"(1767225600, 'a', 20, 0), (1767225660, 'a', 21, 0), {odd}")
+    browser.wait_for(f"The chart skips 1 row whose {note}.", "#data-grid")
+    assert browser.texts(".legend li") == ["a\n21", "2026-01-01 00:01:00 UTC"]
+
+
+def test_legend_has_the_last_of_the_rows_of_one_second(page):
+    browser = chart_of(page, ", ".join(f"(1767225600, 'a', {value}, 0)" for value in (1, 2, 3)))
+    eventually(lambda: legend(browser) == ["a\n3"])
+
+
+def test_filter_of_a_text_column_means_equal(page):
+    browser = chart_of(page, ", ".join(f"(1767225600, 'sensor-{n}', {n}, 0)" for n in range(1, 20)))
+    DataPage(browser).choose("Column", "device")
+    browser.type("#data-filters input", "sensor-1")
+    browser.click("Filter")
+    eventually(lambda: legend(browser) == ["sensor-1\n1"])
+
+
+@pytest.mark.parametrize("form", FORMS.values(), ids=FORMS)
+def test_month_has_the_averages_of_local_hours(page, shared, form):
+    browser = page(two_devices(form), f"{link('r', zone='Asia/Kolkata')}&chart")
+    grid = DataPage(browser)
+    grid.filter("device", "=", "b")
+    browser.run(SPY)
+    grid.click("Last month")
+    browser.wait_for("Each point is the average of an hour.", "#data-grid")
+    buckets = browser.run("return buckets")
+    hours = {}
+    for at, celsius in shared.client.rows("SELECT at, celsius FROM r WHERE device = 'b'"):
+        seconds = (datetime.datetime.fromisoformat(at + "Z").timestamp() if isinstance(at, str)
+                   else at / 1000 if at > 1e11 else at)
+        local = datetime.datetime.fromtimestamp(seconds, zoneinfo.ZoneInfo("Asia/Kolkata"))
+        hours.setdefault(local.replace(minute=0, second=0).timestamp(), []).append(celsius)
+    start = buckets[0][0] - 30 * 86400
+    assert {row[1]: row[4] for row in buckets} == pytest.approx(
+        {hour: sum(values) / len(values) for hour, values in hours.items() if hour + 3600 > start})
+    assert browser.text(".legend .when").endswith(":00:00 Asia/Kolkata")
+
+
+def test_range_names_the_lines_that_it_leaves_out(page):
+    browser = chart_of(page, ", ".join(f"(unixepoch() - 100, 'd{n}', {n}, NULL)" for n in range(9)))
+    grid = DataPage(browser)
+    grid.choose("Split by", "device")
+    eventually(lambda: len(legend(browser)) == 6)
+    grid.click("Last hour")
+    browser.wait_for("only the first 6 lines", "#data-grid")
+    assert legend(browser) == [f"d{n}\n{n}" for n in range(6)]
+
+
+@pytest.mark.parametrize("form", FORMS.values(), ids=FORMS)
+def test_age_selects_the_newest_rows(page, form):
+    browser = page(two_devices(form, days=1), link("r"))
+    grid = DataPage(browser)
+    grid.filter("at", "=", "15m")
+    assert browser.texts(".chip bdi") == ["at ≥ 15m ago"] and len(grid.column(1)) == 4
+
+
+def test_age_moves_with_the_clock(page):
+    browser = page(f"{READINGS}; INSERT INTO r(at) VALUES(unixepoch() - 295), (unixepoch())",
+                   link("r", where="at", op="≥", value="time.5m"))
+    eventually(lambda: DataPage(browser).column(1) == ["2"])
+
+
+@pytest.mark.parametrize("form", FORMS.values(), ids=FORMS)
+def test_time_filter_of_an_empty_table_matches_its_first_rows(page, shared, form):
+    browser = page(READINGS, f"{link('r')}&live")
+    grid = DataPage(browser)
+    grid.filter("at", "≥", "2026-01-01 12:00")
+    assert browser.texts(".chip bdi") == ["at ≥ 2026-01-01 12:00 UTC"]
+    shared.client.must(f"INSERT INTO r(at) VALUES({form.format(1767225600)}), ({form.format(1767312000)})")
+    eventually(lambda: grid.column(1) == ["2"])
