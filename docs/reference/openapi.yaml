@@ -145,6 +145,7 @@ paths:
         - $ref: "#/components/parameters/sequence_number"
         - $ref: "#/components/parameters/node"
         - $ref: "#/components/parameters/all_nodes"
+        - $ref: "#/components/parameters/samples"
         - $ref: "#/components/parameters/wait"
         - $ref: "#/components/parameters/timeout"
         - $ref: "#/components/parameters/errors"
@@ -1720,6 +1721,61 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "503": {$ref: "#/components/responses/Unavailable"}
+  /metrics/samples:
+    get:
+      operationId: metricsSamples
+      tags: [Monitoring]
+      summary: Get this node's metrics of the last half hour
+      x-permissions: [status]
+      parameters:
+        - $ref: "#/components/parameters/samples_since"
+        - $ref: "#/components/parameters/samples_at"
+        - $ref: "#/components/parameters/samples_key"
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: A sample for every 10 s, the oldest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                properties:
+                  cdc_enabled: {type: boolean}
+                  collection_interval: {type: string}
+                  id: {type: string}
+                  start_time: {type: string, format: date-time}
+                  time: {type: string, format: date-time}
+                  values: {$ref: "#/components/schemas/Samples"}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404":
+          description: The node has no sample up to the time in `at`.
+          content:
+            text/plain:
+              schema: {type: string}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+  /metrics/metadata:
+    get:
+      operationId: metricsMetadata
+      tags: [Monitoring]
+      summary: Describe the values of the samples
+      x-permissions: [status]
+      parameters:
+        - $ref: "#/components/parameters/pretty"
+      responses:
+        "200":
+          description: The `type`, `unit` and `description` of each value, by section and name.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: {type: object}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "429": {$ref: "#/components/responses/TooManyPasswords"}
+        "503": {$ref: "#/components/responses/Unavailable"}
   /activity:
     get:
       operationId: getActivity
@@ -1762,7 +1818,7 @@ paths:
             text/plain:
               schema: {type: string}
         "409":
-          description: The ID is that of a write or of a forwarded read, or the cluster's level is below 6.
+          description: The ID is that of a write or of a transaction, or the cluster's level is below 6.
           content:
             text/plain:
               schema: {type: string}
@@ -2131,6 +2187,26 @@ components:
       in: query
       description: Indent the JSON.
       schema: {$ref: "#/components/schemas/Switch"}
+    samples:
+      name: samples
+      in: query
+      description: Add the queue's metrics of the last half hour.
+      schema: {$ref: "#/components/schemas/Switch"}
+    samples_at:
+      name: at
+      in: query
+      description: Only the last sample up to this time. Not with `since`.
+      schema: {type: string, format: date-time}
+    samples_since:
+      name: since
+      in: query
+      description: Only the samples after this time.
+      schema: {type: string, format: date-time}
+    samples_key:
+      name: key
+      in: query
+      description: Only these sections, separated by commas.
+      schema: {type: string}
     q:
       name: q
       in: query
@@ -2840,6 +2916,12 @@ components:
         spool_bytes: {type: integer}
         spool_max_bytes: {type: integer}
         node: {type: string}
+        samples:
+          type: object
+          description: With `samples`, the queue's part of them, and the present time by the node's clock.
+          properties:
+            time: {type: string, format: date-time}
+            values: {$ref: "#/components/schemas/Samples"}
         other_nodes:
           type: object
           description: With `all`, the same object or an `error` for each other member, by its ID.
@@ -2956,6 +3038,14 @@ components:
           description: IDs of the nodes that did not respond.
           type: array
           items: {type: string}
+    Samples:
+      type: array
+      items:
+        type: object
+        additionalProperties: false
+        properties:
+          timestamp: {type: string, format: date-time}
+          values: {type: object, description: By section and name., additionalProperties: {type: object}}
     Activity:
       type: object
       required: [running, slowest]
@@ -2987,6 +3077,7 @@ components:
               total_seconds: {type: number}
               runs: {type: integer}
               ended_seconds_ago: {type: number}
+              stopped: {type: boolean, description: Its last run was cut short.}
         applying:
           description: The write that the node is applying.
           type: object
