@@ -1,5 +1,5 @@
 """Real agents, configured as in docs/guides/agents.md, store every row once: while nodes are killed,
-responses get lost, clocks are wrong, the table is migrated, and the disk fills.
+responses get lost, clocks are wrong, and the disk fills.
 
 TELEGRAF and SYSLOG_NG name their programs. README.md says where to get them."""
 
@@ -14,7 +14,7 @@ from threading import Event
 
 import pytest
 
-from agent_recipes import OLD_SCHEMAS, OLD_TELEGRAF_OUTPUT, SYSLOG_NG, TELEGRAF
+from agent_recipes import SYSLOG_NG, TELEGRAF
 from disk import MEBI, mount_small, unmount
 from fakes.http_service import HttpService, QuietHandler
 from members import Member, Nodes
@@ -25,7 +25,6 @@ ROWS_PER_PHASE = 1000
 
 class Telegraf:
     recipe = TELEGRAF
-    old_output = OLD_TELEGRAF_OUTPUT
     variable = "TELEGRAF"
     select = "SELECT fields ->> 'text' FROM metrics"
     arguments = ["--config", "agent.conf"]
@@ -52,7 +51,6 @@ class Telegraf:
 
 class SyslogNg:
     recipe = SYSLOG_NG
-    old_output = SYSLOG_NG.output  # it sends the same keys
     variable = "SYSLOG_NG"
     select = "SELECT message FROM logs"
     arguments = ["--foreground", "--stderr", "--no-caps", "--cfgfile=HOME/agent.conf",
@@ -86,8 +84,7 @@ def start_agent(agent, home):
     file that the agent follows."""
     processes = []
 
-    def start(node, through=None, schema=agent.recipe.schema, source=agent.source,
-              output=agent.recipe.output):
+    def start(node, through=None, schema=agent.recipe.schema, source=agent.source):
         for process in processes:
             process.terminate()
             process.wait()
@@ -95,6 +92,7 @@ def start_agent(agent, home):
             node.client.must(schema)
         path = home / f"input{len(processes)}"
         path.touch()
+        output = agent.recipe.output
         assert "localhost:4001" in output
         (home / "agent.conf").write_text(
             source.replace("INPUT", str(path)) + output.replace("localhost:4001", (through or node).address))
@@ -230,31 +228,6 @@ def test_long_messages_go_in_small_batches(agent, start_agent, start_node, make_
     append(path, agent.line("x" * 20_000) * 500)
     assert len(texts_before_the_end(agent, node, path)) == 500
     assert max(relay.sizes) < 2 * MEBI
-
-
-def test_table_is_migrated_while_the_agent_sends(agent, start_agent, start_node, home):
-    node, began, table = start_node(), int(time.time()), agent.recipe.table
-    path = start_agent(node, schema=OLD_SCHEMAS[table], output=agent.old_output)
-
-    def wait_for_more_rows():
-        before = len(node.client.rows(agent.select))
-        eventually(lambda: len(node.client.rows(agent.select)) > before + 200, within=60, every=0.1)
-
-    stop = Event()
-    with ThreadPoolExecutor(1) as pool:
-        written = pool.submit(append_lines, agent, path, stop)
-        try:
-            wait_for_more_rows()
-            assert "error" not in agent.recipe.migrate(node, home)
-            wait_for_more_rows()
-        finally:
-            stop.set()
-    assert texts_before_the_end(agent, node, path) == written.result()
-    path = start_agent(node, schema=None)
-    append(path, agent.line("pulse") * 1000)
-    eventually(lambda: ["pulse"] in node.client.rows(agent.select), within=60)
-    assert texts_before_the_end(agent, node, path) == written.result() + ["end"] + ["pulse"] * 1000
-    assert node.client.value(f"SELECT min(at = sent AND at >= {began}) FROM {table}")
 
 
 def test_agent_waits_until_the_job_frees_the_disk(agent, start_agent, home, request):

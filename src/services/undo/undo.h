@@ -24,8 +24,8 @@ namespace rqlite::undo {
 // "4711.37" or "4711-4720".
 std::string name_of(const history::WriteRange& range);
 
-// Takes back one write, or a range of writes, and keeps all later ones. README.md has the
-// guarantees.
+// Takes back one write, or a range of writes, and keeps all later ones. docs/internals/undo.md has
+// the guarantees.
 //
 // Threads: one; all methods block. Memory does not grow with the number of rows.
 class Undo {

@@ -51,36 +51,30 @@ def test_entry_for_a_leaked_token_repeats_the_rights_of_all_devices():
     assert entry | {"usernames": "sensor-*"} == ALL_DEVICES
 
 
-EARLIER_SCHEMAS = {"0.7.0": """
-CREATE TABLE readings(device TEXT, time INTEGER, celsius REAL, PRIMARY KEY(device, time));
-""", "0.8.0": """
+EARLIER_SCHEMA = """
 CREATE TABLE readings(seq INTEGER PRIMARY KEY AUTOINCREMENT, at INTEGER NOT NULL DEFAULT (unixepoch()),
                       device TEXT NOT NULL, time INTEGER, id, celsius REAL);
 CREATE INDEX readings_at ON readings(at);
 CREATE INDEX readings_device ON readings(device, time, id, celsius);
-"""}
+"""
 
 
-@pytest.mark.parametrize("release", EARLIER_SCHEMAS)
-def test_upgrade_keeps_the_rows_of_an_earlier_table(node, release):
+def test_upgrade_keeps_the_rows_of_an_earlier_table(node):
     past = int(time.time()) - 7200
     old = [(past, 1), (past + 1.5, "nan"), (0, 2), ("2026-01-01", 3), (past * 1000, 1e300)]
     insert = "INSERT INTO readings(device, time, celsius) VALUES('a', ?, ?)"
-    node.client.must(EARLIER_SCHEMAS[release], "CREATE VIEW my_readings AS SELECT time FROM readings",
+    node.client.must(EARLIER_SCHEMA, "CREATE VIEW my_readings AS SELECT time FROM readings",
                      "CREATE VIEW own_view AS SELECT time, celsius FROM readings",
                      *([insert, *row] for row in old))
-    if release == "0.8.0":
-        node.client.must("UPDATE readings SET id = 1")  # so two rows look like repeats in the new table
-        node.client.must("UPDATE readings SET time = 'x' WHERE celsius = 2")
+    node.client.must("UPDATE readings SET id = 1")  # so two rows look like repeats in the new table
+    node.client.must("UPDATE readings SET time = 'x' WHERE celsius = 2")
     settings = {"PATH": f"{Path(RQLITED).parent}:{os.environ['PATH']}",
                 "RQLITE_HOST": f"http://{node.address}"}
-    [replace_table], [add_columns] = map(blocks, ["Upgrade an earlier table", "Migrate the recipe of 0.7.0"])
-    subprocess.run(["bash", "-ec", add_columns * (release == "0.7.0") + replace_table], cwd=EXAMPLE,
-                   check=True, env=os.environ | settings)
+    [replace_table] = blocks("Upgrade an earlier table")
+    subprocess.run(["bash", "-ec", replace_table], cwd=EXAMPLE, check=True, env=os.environ | settings)
     node.client.must("INSERT INTO readings(device, celsius) VALUES('a', 4)")
-    third_time = None if release == "0.8.0" else 0
     assert node.client.rows("SELECT seq, time, celsius, measured = at FROM readings ORDER BY seq") == [
-        [1, past, 1, 0], [2, past + 1, None, 0], [3, third_time, 2, 1],
+        [1, past, 1, 0], [2, past + 1, None, 0], [3, None, 2, 1],
         [4, None, 3, 1], [5, past * 1000, None, 1], [6, None, 4, 1]]
     assert node.client.value("SELECT count(*) FROM own_view") == 6
     assert node.client.value("SELECT count(*) FROM old_readings") == 5

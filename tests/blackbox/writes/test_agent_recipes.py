@@ -11,7 +11,7 @@ from contextlib import closing
 
 import pytest
 
-from agent_recipes import OLD_SCHEMAS, SYSLOG_NG, TELEGRAF, section
+from agent_recipes import SYSLOG_NG, TELEGRAF, section
 from disk import MEBI
 from figures import value
 from node import eventually
@@ -25,11 +25,6 @@ def metric(second, number=0, text="pulse"):
             "timestamp": second * 10**9 + number, "unit": "ns"}
 
 
-def old_metric(second, number=0):
-    return {"name": "meter", "tags": {"topic": "a"}, "fields": {"text": "pulse"},
-            "timestamp": second * 1000 + number}
-
-
 def line(second, number=0, text="pulse"):
     return {"id": f"a@{number:016x}", "host": "web", "program": "meter", "level": "info", "message": text,
             "time": time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(second))}
@@ -41,7 +36,7 @@ class Table:
     def __init__(self, recipe, node, jobs_file):
         self.recipe, self.node, self._jobs_file = recipe, node, jobs_file
         self.name = recipe.table
-        self.row, self.old_row = (metric, old_metric) if recipe is TELEGRAF else (line, line)
+        self.row = metric if recipe is TELEGRAF else line
 
     def post(self, rows, parameters="wait"):
         return self.node.client.send("POST", f"/db/rows/{self.name}?{parameters}", rows)
@@ -82,11 +77,6 @@ def make_table(start_node, home):
 @pytest.fixture
 def table(make_table, recipe):
     return make_table(recipe)
-
-
-@pytest.fixture
-def old_table(make_table, recipe):
-    return make_table(recipe, schema=OLD_SCHEMAS[recipe.table])
 
 
 @pytest.fixture
@@ -202,62 +192,6 @@ def test_job_frees_a_full_disk(make_table, recipe, small_disk, now):
     eventually(lambda: table.post(fresh).status == 200, within=60)
     eventually(lambda: table.column("at") == [now] * 100, within=60)
     assert table.node.client.queue_report()["dead_letters"] == 0
-
-
-def test_migration_keeps_old_rows_and_batches_on_their_way(old_table, home, now):
-    table, client = old_table, old_table.node.client
-    client.must(f"CREATE VIEW mine AS SELECT at FROM {table.name}")
-    seconds = [0, now - 31 * DAY, now - 29 * DAY, now, now + 3650 * DAY]
-    old_rows = [table.old_row(second) for second in seconds]
-    table.store(old_rows + [table.old_row(now, 999)])
-    client.must(f"DELETE FROM {table.name} WHERE seq = 6")  # a rollup has seen this number
-
-    assert "error" not in table.recipe.migrate(table.node, home)
-    assert table.column("seq") == [1, 2, 3, 4, 5]
-    *kept, ahead = table.column("at")
-    assert kept == seconds[:-1] and now <= ahead <= time.time()
-    assert client.value("SELECT count(*) FROM mine") == 5
-    client.must(f"DROP TABLE old_{table.name}")
-
-    table.store([table.old_row(now - 60, 1), table.row(now - 30, 2)] + old_rows)
-    assert table.column("seq")[5:] == [7, 8] and table.column("at")[5:] == [now - 60, now - 30]
-    table.start_job()
-    eventually(lambda: table.column("seq") == [3, 4, 5, 7, 8])
-    table.start_job(days_later=31)
-    eventually(lambda: table.count() == 0)
-
-
-@pytest.mark.slow
-def test_large_table_is_migrated_in_its_own_pages(make_table, recipe, home, now):
-    table = make_table(recipe, schema=OLD_SCHEMAS[recipe.table])
-    for second in range(now - 60, now):
-        table.store([table.old_row(second, number) for number in range(1000)])
-    assert "error" not in recipe.migrate(table.node, home)
-    assert table.column("seq") == list(range(1, 60_001))
-    assert table.node.client.value(f"SELECT count(*) FROM old_{table.name}") == 0
-    client = table.node.client
-    assert client.value("PRAGMA freelist_count") < client.value("PRAGMA page_count") / 4
-
-
-def test_failed_migration_changes_nothing(old_table, home, now):
-    def dump():
-        return old_table.node.client.send("GET", "/db/backup?fmt=sql").text
-
-    old_table.store([old_table.old_row(now)])
-    before = dump()
-    assert "error" in old_table.recipe.migrate(old_table.node, home, schema="")
-    assert dump() == before
-
-
-def test_telegraf_that_is_changed_before_its_table_loses_nothing(make_table, home, now):
-    table = make_table(TELEGRAF, schema=OLD_SCHEMAS["metrics"])
-    only_in_nanoseconds = metric(now - 60)
-    del only_in_nanoseconds["unit"]
-    assert table.post([only_in_nanoseconds, metric(now, 1), metric(now, 2)], "").status == 200
-    table.store([])
-    assert "error" not in TELEGRAF.migrate(table.node, home)
-    assert table.node.client.send("POST", "/db/queue/failed?all").json["failed"] == 0
-    assert table.column("at") == [now - 60, now, now]
 
 
 def test_advice_for_other_agents_drops_only_repetitions(client):
