@@ -61,8 +61,8 @@ TEST_F(SlowestStatementsTest, FullListDropsTheFastest) {
 TEST_F(SlowestStatementsTest, FrequentStatementOvertakesSlowerOnesThatRanOnce) {
   TimePoint now = kNow;
   for (int i = 0; i < 1000; i++) {
-    statements_.note("read", std::to_string(i), 500ms, now += 1s);
-    if (i > 300 && i % 10 == 0) statements_.note("read", "frequent", 20ms, now);
+    statements_.note({"read", std::to_string(i), 500ms}, now += 1s);
+    if (i > 300 && i % 10 == 0) statements_.note({"read", "frequent", 20ms}, now);
   }
   EXPECT_EQ(texts(now).front(), "frequent");
 }
