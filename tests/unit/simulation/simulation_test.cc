@@ -135,7 +135,8 @@ void run_history(std::uint64_t seed, SimCluster::Load load, const LeftOut& left_
 }
 
 // Any run must reach the figures in `required`, however small its share of the seeds. It takes more
-// seeds for that if necessary, because any change of the code gives each seed another history.
+// seeds for that if necessary, because any change of the code gives each seed another history. A
+// run with the address sanitizer does not: there, that could take longer than CTest waits.
 void run_histories(SimCluster::Load load, std::uint64_t count,
                    const std::vector<std::string>& required = {}) {
   const LeftOut left_out = left_out_by_environment();
@@ -143,7 +144,8 @@ void run_histories(SimCluster::Load load, std::uint64_t count,
   Sum sum;
   for (const std::uint64_t seed : all)
     ASSERT_NO_FATAL_FAILURE(run_history(seed, load, left_out, sum));
-  if (!all.empty() && std::getenv("RQLITE_SEEDS") == nullptr) {
+  const bool is_slow = __has_feature(address_sanitizer);
+  if (!all.empty() && !is_slow && std::getenv("RQLITE_SEEDS") == nullptr) {
     constexpr std::uint64_t kHistoriesMax = 100;
     std::uint64_t seed = all.back();
     for (const std::string& name : required) {
