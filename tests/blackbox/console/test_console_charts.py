@@ -115,7 +115,7 @@ def test_month_has_the_averages_of_local_hours(page, shared, form):
     grid.filter("device", "=", "b")
     browser.run(SPY)
     grid.click("Last month")
-    browser.wait_for("Each point is the average of an hour.", "#data-grid")
+    browser.wait_for("Each point is the average of all its rows in an hour.", "#data-grid")
     buckets = browser.run("return buckets")
     hours = {}
     for at, celsius in shared.client.rows("SELECT at, celsius FROM r WHERE device = 'b'"):
@@ -124,19 +124,48 @@ def test_month_has_the_averages_of_local_hours(page, shared, form):
         local = datetime.datetime.fromtimestamp(seconds, zoneinfo.ZoneInfo("Asia/Kolkata"))
         hours.setdefault(local.replace(minute=0, second=0).timestamp(), []).append(celsius)
     start = buckets[0][0] - 30 * 86400
-    assert {row[1]: row[4] for row in buckets} == pytest.approx(
+    assert {row[1]: row[3] for row in buckets} == pytest.approx(
         {hour: sum(values) / len(values) for hour, values in hours.items() if hour + 3600 > start})
     assert browser.text(".legend .when").endswith(":00:00 Asia/Kolkata")
 
 
 def test_range_names_the_lines_that_it_leaves_out(page):
-    browser = chart_of(page, ", ".join(f"(unixepoch() - 100, 'd{n}', {n}, NULL)" for n in range(9)))
-    grid = DataPage(browser)
-    grid.choose("Split by", "device")
-    eventually(lambda: len(legend(browser)) == 6)
-    grid.click("Last hour")
+    rows = [f"(unixepoch() - 100, 'd{n}', {n if n > 6 else 'NULL'}, NULL)" for n in range(20)]
+    browser = chart_of(page, ", ".join(rows))
+    first = [f"d{n}\n{n}" for n in range(7, 13)]
+    eventually(lambda: legend(browser) == first)
+    DataPage(browser).click("Last hour")
     browser.wait_for("only the first 6 lines", "#data-grid")
-    assert legend(browser) == [f"d{n}\n{n}" for n in range(6)]
+    assert legend(browser) == first
+
+
+@pytest.mark.parametrize("columns, values", [
+    ("celsius, hpa", "20, iif(i = 0, 990, NULL)"),
+    ("fields", "iif(i = 0, json_object('hpa', 990), json_object('celsius', 20))")])
+def test_link_draws_its_column_although_the_newest_rows_lack_it(page, columns, values):
+    browser = page(f"""CREATE TABLE r(at, {columns}); INSERT INTO r
+        WITH n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT 2100)
+        SELECT unixepoch() - 3000 + i, {values} FROM n""",
+                   link("r", axis="at", draw="hpa", range="day") + "&chart")
+    eventually(lambda: legend(browser) == ["hpa\n990"])
+    browser.open(browser.run("return location.href").replace("hpa", "gone"))
+    browser.wait_for("These rows have no “gone” for this chart.", "#data-grid")
+    assert legend(browser) == []
+
+
+def test_legend_gives_the_time_of_a_line_that_has_ended(page):
+    browser = chart_of(page, "(1767225600, 'a', 1, 0), (1767225600, 'b', 2, 0), (1767312000, 'a', 3, 0)")
+    eventually(lambda: legend(browser) == ["a\n3", "b\n2 at 2026-01-01 00:00:00"])
+
+
+def test_days_of_a_rollup_take_an_age_and_no_zone(page, shared):
+    browser = page("""CREATE TABLE days(day TEXT PRIMARY KEY, total) WITHOUT ROWID;
+        INSERT INTO days VALUES(date('now', '-9 days'), 1), (date('now', '-2 days'), 2)""",
+                   link("days", zone="America/New_York", range="month") + "&chart")
+    DataPage(browser).filter("day", "≥", "7d")
+    day = shared.client.value("SELECT max(day) FROM days")
+    assert browser.texts(".legend li") == ["total\n2", f"{day} 00:00:00 UTC"]
+    assert "in a day" in browser.text("#data-grid") and "Time zone" not in browser.text("#data-grid")
 
 
 @pytest.mark.parametrize("form", FORMS.values(), ids=FORMS)

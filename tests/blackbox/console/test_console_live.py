@@ -157,11 +157,13 @@ def test_chart_goes_live_with_the_chosen_columns(page, shared) -> None:
                    "query")
     submit(browser, "SELECT * FROM r")
     browser.click("Chart")
-    assert legend(browser) == [f"{MARKUP}\n-3", "hall\n20", "2026-01-02 00:00:00 UTC"]
+    assert legend(browser) == [f"{MARKUP}\n-3 at 2026-01-01 00:00:00", "hall\n20", "2026-01-02 00:00:00 UTC"]
     browser.run("for (const box of [...document.querySelectorAll('#result input')].slice(1)) box.click()")
     browser.click("Live")
     shared.client.must("INSERT INTO r VALUES(3, '2026-01-03', 'hall', 21, 7)")
-    eventually(lambda: legend(browser)[:2] == [f"{MARKUP}\n6", "hall\n7"])
+    eventually(lambda: legend(browser)[:2] == [f"{MARKUP}\n6 at 2026-01-01 00:00:00", "hall\n7"])
+    browser.reload()
+    browser.wait_for("connected", STATE)
     browser.run("document.querySelector('#result .time-plot svg')"
                 ".dispatchEvent(new PointerEvent('pointermove'))")
     assert legend(browser)[-1] == "2026-01-01 00:00:00 UTC"

@@ -291,5 +291,15 @@ def test_result_names_its_statement_once_the_editor_has_another(page):
     browser = page(tab="query")
     run(browser, "SELECT 12")
     assert browser.texts("#result-source:not([hidden])") == []
-    browser.press("Backspace")
+    browser.write("3")
     browser.wait_for("This is the result of SELECT 12", "#query")
+
+
+def test_reload_keeps_what_was_typed_after_a_chart(page):
+    browser = page(tab="query")
+    browser.type("#sql", "SELECT name, age FROM customers")
+    browser.click("Run")
+    browser.click("Chart")
+    browser.type("#sql", " LIMIT 1")
+    browser.reload()
+    assert browser.run("return document.getElementById('sql').value").endswith("LIMIT 1")

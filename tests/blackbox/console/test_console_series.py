@@ -195,6 +195,6 @@ def test_suggested_split_follows_the_filter(page):
     grid.filter("host", "=", "web-1")
     eventually(lambda: "200 rows" in browser.text("#data-count"))
     grid.choose("Value", "used")
-    eventually(lambda: legend(browser) == ["mem\n5"])
+    eventually(lambda: legend(browser) == ["web-1\n5"])
     grid.click("×")
     eventually(lambda: legend(browser) == ["web-1\n5", "web-2\n5"])

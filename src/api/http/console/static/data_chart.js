@@ -3,9 +3,9 @@
 
 import {runOne} from "./api.js";
 import {STYLES} from "./chart.js";
-import {selectBuckets, TIME_RANGES} from "./data_buckets.js";
+import {rangeOf, selectBuckets, TIME_RANGES} from "./data_buckets.js";
 import {goTo} from "./data_place.js";
-import {CHARTED_ROWS, selectChart} from "./data_select.js";
+import {CHARTED_ROWS, newestOrder, selectChart} from "./data_select.js";
 import {unitOf} from "./data_time.js";
 import {button, count, element} from "./page.js";
 import {ResultChart} from "./result_chart.js";
@@ -69,21 +69,21 @@ export class TableChart {
     if (this.#hasBuckets) return this.#showBuckets(rows);
     this.#chart.show(result);
     this.#ranges.hidden = !this.#chart.overTime;
-    return rows.length ? (rows.length < CHARTED_ROWS ? "" : "The newest ") + count(rows.length, "row") : undefined;
+    const which = rows.length < CHARTED_ROWS ? "" : newestOrder(this.#table) ? "The newest " : "The first ";
+    return rows.length ? which + count(rows.length, "row") : undefined;
   }
 
   /** @param {any[][]} rows of `selectBuckets` */
   #showBuckets(rows) {
-    const {seconds, bucket} = TIME_RANGES[String(this.#place.range)];
+    const {seconds, bucket} = rangeOf(this.#place, Boolean(this.#chart.overTime?.isDay));
     const now = rows[0]?.[0];
-    let [total, odd] = [0, 0];
-    const buckets = rows.map(([, time, label, size, ...pairs]) => {
-      total += size;
+    let odd = 0;
+    const buckets = rows.map(([, time, label, ...pairs]) => {
       odd += Math.max(0, ...pairs.filter((_, i) => i % 2));
       return {time: 1000 * time, label, values: pairs.filter((_, i) => i % 2 === 0)};
     });
     const times = [1000 * (now - seconds), 1000 * now];
-    this.#chart.showBuckets(buckets, {times, odd, note: `Each point is the average of ${bucket}.`});
-    return count(total, "row");
+    this.#chart.showBuckets(buckets, {times, odd, note: `Each point is the average of all its rows in ${bucket}.`});
+    return `The last ${this.#place.range}`;
   }
 }

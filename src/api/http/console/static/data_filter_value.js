@@ -86,7 +86,7 @@ export async function filterValue(column, operator, text, readContent) {
   const isEmpty = !content.hasNumbers && content.text === null;
   const holdsTimes = content.units.length > 0 || parseDate(content.text ?? "") !== undefined;
   const time = {...parse("text", text.trim()), isTime: true};
-  if (parseAge(text) !== undefined && isNamedLikeTime(column) && (holdsTimes || isEmpty)) {
+  if (parseAge(text) !== undefined && (holdsTimes || (isEmpty && isNamedLikeTime(column)))) {
     if (operator === "≠") throw new Error("Compare an age with ≥ for newer rows, or with < for older ones.");
     return time;
   }

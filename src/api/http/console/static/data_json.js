@@ -2,8 +2,8 @@
 // Shows the members of JSON objects as columns. The table is then a subquery, so that filters, sorting and
 // pages work as for any column.
 
-import {quoted, run} from "./api.js";
-import {selectJsonMembers} from "./data_select.js";
+import {quoted, run, runOne} from "./api.js";
+import {selectJsonMembers, selectNewestWith} from "./data_select.js";
 import {inline} from "./data_sql.js";
 
 /** @import {Column, Table} from "./data_catalog.js" */
@@ -28,6 +28,23 @@ function memberSql(column, key) {
 }
 
 /**
+ * Adds the members that a chart has chosen, although only older rows have them, as with a rare metric.
+ * @param {Table} table @param {Place} place with filters on stored columns
+ * @param {{column: Column, members: [string, number][]}[]} objects @param {AbortSignal} signal
+ */
+async function addChosenMembers(table, place, objects, signal) {
+  const {split, drawn = []} = place.choice ?? {};
+  const known = objects.flatMap(({column, members}) => members.flatMap(([key]) => [key, `${column.name}.${key}`]));
+  for (const name of [...drawn, ...(split ? [split] : [])]) {
+    if (!objects.length || known.includes(name) || table.columns.some((each) => each.name === name)) continue;
+    const terms = objects.map(({column}) => memberSql(column.name, name));
+    const {values: [row = []] = []} = await runOne("/db/query", selectNewestWith(table, place, terms), {signal});
+    const i = row.findIndex((/** @type {unknown} */ value) => value !== null);
+    objects[i]?.members.push([name, Number(typeof row[i] === "number")]);
+  }
+}
+
+/**
  * The table with a column for each member that its newest rows have, in place of the objects.
  * @param {Table} table @param {Place} place @param {AbortSignal} signal @returns {Promise<Table>}
  */
@@ -39,6 +56,10 @@ export async function withJsonColumns(table, place, signal) {
   const filters = place.filters.filter(({name}) => table.columns.some((each) => each.name === name));
   const statements = searched.map((column) => selectJsonMembers(table, {filters}, column, MEMBERS_MAX));
   const {results} = await run("/db/query", statements, {signal});
+  const objects = searched
+    .map((column, i) => ({column, members: results[i].values ?? []}))
+    .filter(({members}) => members.length);
+  if (place.chart) await addChosenMembers(table, {filters, choice: place.choice}, objects, signal);
   const taken = new Set([...table.key, ...table.columns].map(({name}) => name.toLowerCase()));
   /** @type {string[]} */
   const members = [];

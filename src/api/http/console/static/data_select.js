@@ -138,7 +138,7 @@ function orderOf({key, columns}, {sort, down = false, backward = false}) {
  * @param {Table} table @returns {Pick<Place, "sort" | "down"> | undefined} nothing if rows have no order
  */
 export function newestOrder({hasRowid, key, columns}) {
-  const time = hasRowid ? undefined : columns.find(({unit}) => unit);
+  const time = hasRowid ? undefined : columns.find(({unit, content}) => unit || parseDate(content?.text ?? ""));
   return time || key.length ? {sort: time?.name, down: true} : undefined;
 }
 
@@ -220,12 +220,13 @@ export const selectCount = (table, place) => sql`SELECT count(*) FROM (SELECT 1 
 /**
  * The rows that the filters select, newest first as far as their order is known.
  * @param {Table} table @param {Place} place @param {string} terms @param {number} rows
+ * @param {string} [test] a further condition
  */
-function selectNewest(table, place, terms, rows) {
+function selectNewest(table, place, terms, rows, test = "1") {
   const order = orderOf(table, {filters: [], ...newestOrder(table)})
     .map((term) => columnOf(term) + (term.down ? " DESC" : ""))
     .join(", ");
-  return sql`SELECT ${terms} FROM ${source(table)} WHERE ${all(conditions(table, place))}
+  return sql`SELECT ${terms} FROM ${source(table)} WHERE ${all([...conditions(table, place), sql`${test}`])}
     ${order && `ORDER BY ${order}`} LIMIT ${rows}`;
 }
 
@@ -251,6 +252,13 @@ export const selectJsonMembers = (table, place, {name}, keysMax) => sql`
   FROM (${selectNewest(table, place, `${columnOf({name})} AS object`, CHARTED_ROWS)}),
     json_each(iif(json_valid(object), object, '{}')) AS member
   WHERE typeof(member.key) = 'text' GROUP BY 1 ORDER BY 1 LIMIT ${keysMax}`;
+
+/**
+ * Selects some terms of the newest row in which one of them is not NULL.
+ * @param {Table} table @param {Place} place @param {string[]} terms
+ */
+export const selectNewestWith = (table, place, terms) =>
+  selectNewest(table, place, terms.join(", "), 1, `coalesce(${terms.join(", ")}, NULL) IS NOT NULL`);
 
 /**
  * All pages as one statement without parameters, for the Query page.

@@ -16,9 +16,8 @@
 
 // What a node calls the errors for which it has no more groups.
 const OTHER_ERRORS = "other errors";
-// An error that so many users have is one group. Only a user with this share of it also keeps a group.
+// An error that so many users have is one group. Only a user with most of its letters also keeps a group.
 const COMMON_USERS_MIN = 3;
-const OWN_SHARE_MIN = 0.2;
 
 /** @param {Map<string, Group>} groups @param {Group} part */
 function add(groups, part) {
@@ -50,7 +49,7 @@ function withCommonError(parts) {
   const sum = new Map();
   for (const part of parts) add(sum, {...part, user: "", users: parts.length});
   const [all] = sum.values();
-  return [all, ...parts.filter(({user, letters}) => user && letters >= OWN_SHARE_MIN * all.letters)];
+  return [all, ...parts.filter(({user, letters}) => user && 2 * letters > all.letters)];
 }
 
 /**

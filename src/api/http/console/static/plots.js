@@ -11,6 +11,7 @@ const RIGHT = 8;
 const CHARACTER_WIDTH = 7;
 const TICK_HEIGHT = 56;
 const TICK_WIDTH = 100;  // the room for one time on the axis
+const NEAR_SHARE = 0.03;  // of the time axis
 const LABEL_CHARACTERS_MAX = 100;
 
 const [SECOND, MINUTE, HOUR, DAY] = [1e3, 60e3, 3600e3, 86400e3];
@@ -180,7 +181,10 @@ export class TimePlot {
         ? svg("circle", {class: `style${i % STYLES}`, cx: x(point.time), cy: y(Number(point.value)), r: 3}) : "")));
     /** @type {(value: Value) => string} */
     const textOf = format ? (value) => (value === null ? "–" : format(Number(value))) : rounded;
-    const values = points.map(({value}, i) => [shortened(this.#lines[i].name), textOf(value)]);
+    // A line may have ended long ago, and its value must not pass for one of this time.
+    const near = Math.max(MINUTE, (timeAt(this.element.clientWidth) - timeAt(0)) * NEAR_SHARE);
+    const values = points.map((point, i) => [shortened(this.#lines[i].name), textOf(point.value) +
+      (Math.abs(point.time - time) > near ? ` at ${clockText(point.time, this.#axis.zone)}` : "")]);
     const when = `${clockText(time, this.#axis.zone)} ${this.#axis.zone ?? "UTC"}`;
     this.#legend.replaceChildren(...values.map(([name, value], i) => legendItem(name, value, i)),
                                  element("li", {class: "when"}, when));

@@ -17,6 +17,7 @@ const editor = byId("sql");
 const live = new LiveQuery(attempt(byId("query-trouble"), followQuery));
 let last = {sql: null, rows: null};
 let source = "";  // the text whose result is shown, or still runs
+let editorThen = "";  // all that the editor had at that time, of which `source` may be a selection
 
 // The same text keeps its sorting and its chart, also when it goes live.
 function rowsViewFor(sql, chart = undefined) {
@@ -24,23 +25,26 @@ function rowsViewFor(sql, chart = undefined) {
   return last.rows;
 }
 
-// The parameters of a link to the chart that is shown, if the editor still has its query.
+const isEdited = () => editor.value.trim() !== editorThen;
+
+// The parameters of a link to the chart that is shown, unless the user has edited its query since.
 function chartParameters() {
-  const choice = last.sql === source && last.rows.element.isConnected && last.rows.chart;
-  return choice && editor.value.includes(source) ? [["sql", source], ["chart", true], ...parametersOf(choice)] : [];
+  const choice = last.sql === source && last.rows.element.isConnected && !isEdited() && last.rows.chart;
+  return choice ? [["sql", source], ["chart", ""], ...live.isOn ? [["live", ""]] : [], ...parametersOf(choice)] : [];
 }
 
-// Names the text of the result if the editor no longer has it. Only a chart stays in the URL: a reload would
-// undo what was typed since.
+// Names the text of the result if the editor has another. Only the chart of the editor's whole text stays in
+// the URL: a reload would delete anything else that was typed.
 function showSource() {
   const place = byId("result-source");
-  place.hidden = editor.value.includes(source) || !byId("result").hasChildNodes();
+  place.hidden = !isEdited() || !byId("result").hasChildNodes();
   place.replaceChildren("This is the result of ", element("code", {}, source.slice(0, SOURCE_SHOWN_MAX)));
-  keepInUrl("query", chartParameters());
+  keepInUrl("query", source === editorThen ? chartParameters().map(([name, value]) => [name, value || true]) : []);
 }
 
 function clearResult(nextSource) {
   source = nextSource;
+  editorThen = editor.value.trim();
   byId("result").replaceChildren();
   byId("took").textContent = "";
   byId("query-trouble").hidden = true;
@@ -145,6 +149,7 @@ async function followQuery() {
   const sql = wanted();
   if (!sql) return;
   if (sql !== source) clearResult(sql);
+  editorThen = editor.value.trim();
   await live.follow(sql, options(), rowsViewFor(sql));
   showSource();
   addToPast(sql);
@@ -188,8 +193,10 @@ function startOptions() {
 }
 
 // A link to this page with its chart, or else with the text of the editor.
-const link = () => (chartParameters().length ? location.href
-  : `${location.href.split("#")[0]}#query?sql=${encodeURIComponent(editor.value)}`);
+function link() {
+  const chart = new URLSearchParams(chartParameters());
+  return `${location.href.split("#")[0]}#query?${chart.size ? chart : `sql=${encodeURIComponent(editor.value)}`}`;
+}
 
 // Anyone can write a link, so its text goes only to a route that cannot write.
 async function drawLinkedChart(choice) {
@@ -216,7 +223,9 @@ async function openLink(parameters) {
   write(sql);
   // At the end of loading a page, the browser takes the focus away.
   addEventListener("load", () => setTimeout(() => editor.focus()), {once: true});
-  if (query.has("chart") && !isBusy) await drawLinkedChart(choiceOf(query));
+  if (!query.has("chart") || isBusy) return;
+  await drawLinkedChart(choiceOf(query));
+  if (query.has("live")) live.turnOn();
 }
 
 // Returns what opens the page with the parameters of a URL.
@@ -229,6 +238,7 @@ export function startQuery() {
   byId("preview").addEventListener("click", attempt(trouble, showPreview));
   byId("plan").addEventListener("click", attempt(trouble, showPlan));
   byId("plan").after(live.element);
+  live.element.addEventListener("change", showSource);
   byId("took").before(copyButton("Copy a link", link));
   editor.value = recall("draft", "", "sessionStorage");
   editor.addEventListener("input", keepDraft);

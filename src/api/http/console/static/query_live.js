@@ -11,6 +11,7 @@ const ONLY_QUERIES = "Live follows only queries, and has changed nothing. Turn i
 
 export class LiveQuery {
   #switch;
+  #onTurnedOn;
   #trouble = /** @type {HTMLElement} */ (byId("query-trouble"));
   #splitting = new AbortController();
   /** @type {{rows: RowsView, error: HTMLElement}[]} */
@@ -18,6 +19,7 @@ export class LiveQuery {
 
   /** @param {() => void} onTurnedOn */
   constructor(onTurnedOn) {
+    this.#onTurnedOn = onTurnedOn;
     this.#switch = new LiveSwitch("query", {
       onReply: (reply) => this.#show(reply),
       onFailure: (error) => this.#fail(error.message),
@@ -28,6 +30,11 @@ export class LiveQuery {
 
   /** @returns {boolean} */
   get isOn() { return this.#switch.isOn; }
+
+  turnOn() {
+    this.#switch.isOn = true;
+    this.#onTurnedOn();
+  }
 
   /** The last result stays on the page. */
   turnOff() {

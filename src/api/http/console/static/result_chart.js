@@ -15,7 +15,8 @@ import {isNumber, textOf} from "./values.js";
 const BARS_MAX = 100;  // rows
 
 const NAME_OF_KEY = /(^|_)((row)?id|seq|sequence|key)$/i;
-const CHOOSE_COLUMN = "Choose a column with numbers.";
+const NAME_OF_SOURCE = /(^|_)(device|sensor|host|station|meter|machine)(_?(id|name))?$/i;
+const DAY = /^\d{4}-\d\d-\d\d$/;
 const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
 const GAP_FACTOR = 3;  // times as long as is usual between two buckets of a line
 
@@ -60,6 +61,8 @@ export class ResultChart {
 
   // What is drawn, as numbers of columns.
   #axis = 0;
+  /** @type {string[]} The chosen columns that this result lacks, or that hold other values now. */
+  #unfit = [];
   #split = -1;  // the column whose values each get their own lines, or -1
   /** @type {Set<number>} */
   #drawn = new Set();
@@ -94,7 +97,9 @@ export class ResultChart {
    */
   choose(result) {
     const {columns = [], values = []} = result;
-    const kinds = kindsOf(result);
+    // A chosen column stays chosen, even if it is NULL in all of these rows.
+    const kinds = kindsOf(result).map((kind, i) => (kind !== "other" || !values.length ? kind
+      : this.#choice.drawn?.includes(columns[i]) ? "number" : this.#choice.split === columns[i] ? "label" : kind));
     this.#rows = values;
     this.#controls.hidden = !fitsChart(kinds);
     if (this.#controls.hidden) {
@@ -104,7 +109,7 @@ export class ResultChart {
     if (JSON.stringify([columns, kinds]) !== JSON.stringify([this.#columns, this.#kinds])) {
       this.#columns = columns;
       this.#kinds = kinds;
-      if (!this.#restoreChoice()) this.#suggest(axesOf(kinds)[0]);
+      this.#restoreChoice();
       this.#showControls();
     }
     return true;
@@ -114,9 +119,13 @@ export class ResultChart {
   get overTime() {
     if (this.#controls.hidden || this.#kinds[this.#axis] !== "time") return undefined;
     const times = this.#rows.map((row) => row[this.#axis]).filter((value) => !Number.isNaN(timeOf(value)));
-    return {axis: this.#columns[this.#axis], split: this.#columns[this.#split], sample: times[times.length >> 1],
+    const sample = times[times.length >> 1];
+    return {axis: this.#columns[this.#axis], split: this.#columns[this.#split], sample, isDay: DAY.test(sample),
             drawn: this.#drawnColumns.map((column) => this.#columns[column])};
   }
+
+  /** A day of the calendar is the same in all zones. */
+  get #hasZone() { return this.overTime?.isDay === false; }
 
   /**
    * Draws buckets of the columns that `overTime` names, in place of the rows.
@@ -125,9 +134,9 @@ export class ResultChart {
    *   the values that are no numbers
    */
   showBuckets(buckets, {times, odd, note}) {
-    const lines = this.#linesOf(buckets, true).map(({name, points}) => ({name, points: withGaps(points)}));
+    const lines = this.#linesOf(buckets, true).map((line) => ({...line, points: withGaps(line.points)}));
     if (!lines.length) {
-      this.#showNothing(this.#drawnColumns.length ? "There are no values in this time." : CHOOSE_COLUMN);
+      this.#showNothing(this.#drawnColumns.length ? "There are no values in this time." : this.#whyNothing);
       return;
     }
     this.#drawLines(lines, times);
@@ -135,18 +144,27 @@ export class ResultChart {
     this.#note.textContent = [note, limit, skippedNote(odd, "value is no number")].join(" ").trim();
   }
 
-  /** Returns false unless the user has chosen columns, and this result has them. */
+  /** It suggests what the user has not chosen. In place of a choice that does not fit, it draws nothing. */
   #restoreChoice() {
-    if (this.#choice.axis === undefined) return false;
-    const axis = this.#columns.indexOf(this.#choice.axis);
-    const drawn = (this.#choice.drawn ?? []).map((name) => this.#columns.indexOf(name));
-    if (!axesOf(this.#kinds).includes(axis) || drawn.some((column) => this.#kinds[column] !== "number")) return false;
-    this.#axis = axis;
-    this.#drawn = new Set(drawn);
-    const split = this.#columns.findIndex((name) => name === this.#choice.split);
-    if (this.#choice.split === undefined) this.#split = this.#bestSplit(drawn[0]);
-    else this.#split = this.#splits.includes(split) ? split : -1;
-    return true;
+    const {axis, split, drawn = []} = this.#choice;
+    const axes = axesOf(this.#kinds);
+    /** @type {(name: string | null | undefined, among: number[]) => number} */
+    const find = (name, among) => among.find((column) => this.#columns[column] === name) ?? -1;
+    this.#suggest(find(axis, axes) < 0 ? axes[0] : find(axis, axes));
+    this.#unfit = [];
+    if (axis === undefined) return;
+    this.#unfit = [
+      ...find(axis, axes) < 0 ? [axis] : [],
+      ...split && find(split, this.#splits) < 0 ? [split] : [],
+      ...drawn.filter((name) => find(name, this.#numbers) < 0)];
+    this.#drawn = new Set(this.#unfit.length ? [] : drawn.map((name) => find(name, this.#numbers)));
+    this.#split = split === undefined ? this.#bestSplit([...this.#drawn][0]) : find(split, this.#splits);
+    if (this.#unfit.length) this.#choice = {...this.#choice, split: this.#columns[this.#split]};
+  }
+
+  get #whyNothing() {
+    const unfit = this.#unfit.length ? `These rows have no “${this.#unfit.join("”, “")}” for this chart. ` : "";
+    return `${unfit}Choose a column with numbers.`;
   }
 
   #drawChoice() {
@@ -156,6 +174,7 @@ export class ResultChart {
   /** @param {Choice} part */
   #change(part) {
     this.#choice = {...this.#choice, ...part};
+    if (part.axis !== undefined) this.#unfit = [];
     this.#onChoice(this.#choice);
   }
 
@@ -181,7 +200,8 @@ export class ResultChart {
   #suggest(axis, value) {
     this.#axis = axis;
     const measures = value !== undefined ? [value] : this.#numbers.filter((column) =>
-      !NAME_OF_KEY.test(this.#columns[column]) && !this.#keys.includes(this.#columns[column]));
+      ![NAME_OF_KEY, NAME_OF_SOURCE].some((name) => name.test(this.#columns[column])) &&
+      !this.#keys.includes(this.#columns[column]));
     this.#split = this.#bestSplit(measures[0]);
     const drawsSeveral = this.#split < 0 && this.#numbers.length <= CHECKBOXES_MAX;
     this.#drawn = new Set(measures.slice(0, drawsSeveral ? STYLES : 1));
@@ -207,12 +227,12 @@ export class ResultChart {
       ...numbers.length <= CHECKBOXES_MAX ? numbers.map((column) => this.#checkbox(column))
         : [this.#select("Value", drawn < 0 ? [-1, ...numbers] : numbers, drawn, (column) =>
           suggestAnew("Value", this.#axis, column < 0 ? undefined : column))],
-      this.#kinds[this.#axis] === "time" ? zoneSelect(this.#choice.zone, (zone) => this.#change({zone})) : "");
+      this.#hasZone ? zoneSelect(this.#choice.zone, (zone) => this.#change({zone})) : "");
   }
 
   /**
-   * The first label that has several values, but few enough for a line each. Else, among sparse rows, one
-   * whose values repeat, as the names of many hosts do. Else one with a single value.
+   * The first label that has several values, but few enough for a line each. Else a column that is named like
+   * a device, or a label whose values repeat: one line would mix them. Else a label with a single value.
    * @param {number | undefined} value the column that is drawn
    */
   #bestSplit(value) {
@@ -221,7 +241,8 @@ export class ResultChart {
       .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}));
     /** @type {(least: number, most: number) => number | undefined} */
     const withValues = (least, most) => labels.find(({size}) => least <= size && size <= most)?.column;
-    return withValues(2, STYLES) ?? withValues(2, this.#isSparse ? rows.length / 2 : 0) ?? withValues(0, 1) ?? -1;
+    const source = this.#splits.find((column) => column !== value && NAME_OF_SOURCE.test(this.#columns[column]));
+    return withValues(2, STYLES) ?? source ?? withValues(2, rows.length / 2) ?? withValues(0, 1) ?? -1;
   }
 
   /**
@@ -262,7 +283,7 @@ export class ResultChart {
   #draw() {
     const drawn = this.#drawnColumns;
     if (!drawn.length) {
-      this.#showNothing(CHOOSE_COLUMN);
+      this.#showNothing(this.#whyNothing);
       return;
     }
     const isOverTime = this.#kinds[this.#axis] === "time";
@@ -280,6 +301,7 @@ export class ResultChart {
       const fitting = entries.filter(({time}) => fits(time));
       notes.push(skippedNote(entries.length - fitting.length, "time is far from the others"));
       const lines = this.#linesOf(fitting, this.#isSparse);
+      if (!lines.length) notes.push("These rows have no such values.");
       if (lines.length > STYLES) limits.push(`${STYLES} of ${count(lines.length, "line")}`);
       this.#drawLines(lines);
     } else {
@@ -290,17 +312,20 @@ export class ResultChart {
       [limits.length ? `The chart shows the first ${limits.join(", and ")}.` : "", ...notes].filter(Boolean).join(" ");
   }
 
-  /** @param {Line[]} lines @param {number[]} [times] */
+  /** @param {(Line & {label: string})[]} lines @param {number[]} [times] */
   #drawLines(lines, times) {
     if (!lines.length) this.#place.replaceChildren();
     else if (!this.#timePlot.element.parentNode) this.#place.replaceChildren(this.#timePlot.element);
-    this.#timePlot.show(lines.slice(0, STYLES), {zone: this.#choice.zone, times});
+    // The shortest names, as the node selects them for a range: sensor-2 comes before sensor-10.
+    const first = lines.toSorted((a, b) => a.label.length - b.label.length || Number(a.label > b.label) -
+      Number(a.label < b.label)).slice(0, STYLES);
+    this.#timePlot.show(lines.filter((line) => first.includes(line)), {zone: this.#hasZone ? this.#choice.zone : undefined, times});
   }
 
   /**
    * @param {Entry[]} entries
    * @param {boolean} skipsNull or else it is a gap
-   * @returns {Line[]} ordered by name, so that each keeps its colour when new rows arrive
+   * @returns {(Line & {label: string})[]} ordered by name, so that each keeps its colour when new rows arrive
    */
   #linesOf(entries, skipsNull) {
     const groups = Map.groupBy(entries.toSorted((a, b) => a.time - b.time),
@@ -309,9 +334,10 @@ export class ResultChart {
     const {compare} = new Intl.Collator("en", {numeric: true});
     return [...groups].sort(([a], [b]) => compare(a, b)).flatMap(([label, group]) =>
       names.map((name, i) => ({
+        label,
         name: label && names.length === 1 ? label : `${label} ${name}`.trim(),
         points: group.map(({time, values}) => ({time, value: values[i]}))
           .filter(({value}) => isNumber(value) || (value === null && !skipsNull)),
-      }))).filter(({points}) => points.length);
+      }))).filter(({points}) => points.some(({value}) => value !== null));
   }
 }
