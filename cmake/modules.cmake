@@ -3,7 +3,7 @@ add_custom_target(unit_tests)  # its name in release 0.4.0
 add_dependencies(unit_tests all_tests)
 
 # Few tests of these modules start a thread, so the thread sanitizer gets only the test files that match
-# RQLITE_STARTS_THREADS. tests/house checks that their fixtures start none.
+# RQLITE_STARTS_THREADS. tests/repository checks that their fixtures start none.
 set(RQLITE_TESTS_WITH_FEW_THREADS age command csv dedup execution hrana http json monitoring output raft results
   scrub shell simulation snapshot sql sqlite)
 set(RQLITE_STARTS_THREADS "std::(j?thread|async)|Thread|Worker|ReaderPool|WriteQueue|Server::listen|Store::open")

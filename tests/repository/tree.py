@@ -1,4 +1,4 @@
-"""The source tree as the tests of the house see it: what git tracks or would track."""
+"""The source tree as these tests see it: what git tracks or would track."""
 
 import re
 import subprocess
