@@ -3,13 +3,14 @@
 import base64
 import contextlib
 import json
+import re
 from pathlib import Path
 
 import duckdb
 import duckdb_extension_sqlite_scanner
 import pytest
 
-from nodes import a_locked_follower
+from nodes import ROOT, a_locked_follower, a_node
 from recipes import TELEGRAF, blocks, replaced
 
 TOKEN = "mary:secret2"
@@ -64,6 +65,17 @@ def test_pandas_reads_a_frame_and_writes_it_as_a_table(follower):
     assert list(frame.columns) == ["at", "host", "used"]
     assert sorted(frame.itertuples(index=False, name=None)) == MEMORY
     assert sorted(rows(follower, "SELECT at, host, used FROM memory")) == MEMORY
+
+
+def test_pandas_reads_the_url_of_an_export():
+    [code] = re.findall(r"^```python\n(.*?)^```", (ROOT / "docs/guides/export.md").read_text(), re.M | re.S)
+    people = [(1, '=Zoë, "the first"'), (2, "two\nlines")]
+    with a_node() as node:
+        node.client.must("CREATE TABLE people(id, name)",
+                         *(["INSERT INTO people VALUES(?, ?)", *each] for each in people))
+        names = {}
+        exec(replaced(code, {"localhost:4001": node.address}), names)
+    assert list(names["people"].itertuples(index=False, name=None)) == people
 
 
 def test_polars_keeps_fractions_that_follow_whole_numbers(follower):
