@@ -56,7 +56,6 @@ SERVED = [
     ("POST", "/db/request?level=strong", ["SELECT 1"], 200, True),
     ("POST", "/db/load", "SELECT 1", 200, True),
     ("POST", "/db/load", "nonsense", 200, True),
-    ("POST", "/db/load", "", 400, True),
     ("POST", "/leader", None, 200, True),
     ("DELETE", "/remove", {"id": "ghost"}, 200, True),
     # A refusal as a whole, though its status is 200.
@@ -67,6 +66,7 @@ SERVED = [
     ("POST", "/db/execute?queue", ["SELECT 1"], 200, False),
     ("POST", "/db/execute?queue&wait", ["SELECT 1"], 200, False),
     ("POST", "/db/execute", "[]", 400, False),
+    ("POST", "/db/load", "", 400, False),
     ("POST", "/db/query", "{", 400, False),
     ("GET", "/db/query?q", None, 400, False),
     ("GET", "/db/execute", None, 405, False),

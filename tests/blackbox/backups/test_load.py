@@ -102,7 +102,7 @@ def test_sql_text_runs_as_one_statement(crew):
         (200, '{"results":[{"last_insert_id":2,"rows_affected":1}]}')
     assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert crew.column("SELECT x FROM t") == [1, 2]
-    assert load(crew, "").text == '{"results":[]}'
+    assert "nothing to load" in load(crew, "").text
     assert load(crew, "SELECT 1", "pretty").text.startswith('{\n    "results"')
     assert load(crew, "INSERT INTO t VALUES(3)", "timings").json["time"] > 0
 

@@ -46,6 +46,8 @@ ROUTES = [
     ("/demote", "POST", None, [], ["/demoteX"]),
     ("/status", "GET", JSON, ["/statusX", "/status/x"], []),
     ("/metrics", "GET", None, [], ["/metrics/"]),
+    ("/metrics/samples", "GET", JSON, [], ["/metrics/samples/"]),
+    ("/metrics/metadata", "GET", JSON, [], ["/metrics/metadata/"]),
     ("/nodes", "GET", JSON, ["/nodesX"], []),
     ("/leader", "GET POST", JSON, [], ["/leader/", "/leaderX"]),
     ("/readyz", "GET", None, ["/readyz/"], []),

@@ -83,16 +83,23 @@ TEST(ActivityTest, SlowRequestIsLoggedWithItsSender) {
                                      "10.0.0.7: DELETE FROM t WHERE a = ?"));
 }
 
+// The id of the first request to an Activity that is made now.
+std::uint64_t first_id(const Clock& clock) {
+  return static_cast<std::uint64_t>(clock.wall_now().time_since_epoch() / 1us) + 1;
+}
+
 TEST(ActivityTest, RequestIsListedUntilItsAnswer) {
   FakeClock clock;
+  const std::uint64_t id = first_id(clock);
   Activity activity(clock, {});
   std::shared_ptr<net::Reply> reply = std::make_shared<FakeReply>();
   const Activity::Head head(request_of(R"([["SELECT ?", "secret"]])"), "bob", reply);
   activity.list_if_running(head);
   clock.advance(2s);
-  EXPECT_THAT(activity.report().to_json(),
-              ::testing::HasSubstr(R"("running":[{"client":"10.0.0.7","forwarded":false,"id":1,)"
-                                   R"("seconds":2,"sql":"SELECT ?","user":"bob"}])"));
+  EXPECT_THAT(
+      activity.report().to_json(),
+      ::testing::HasSubstr(R"("running":[{"client":"10.0.0.7","forwarded":false,"id":)" +
+                           std::to_string(id) + R"(,"seconds":2,"sql":"SELECT ?","user":"bob"}])"));
   reply.reset();
   activity.list_if_running(head);
   EXPECT_THAT(activity.report().to_json(), ::testing::HasSubstr(R"("running":[])"));
@@ -103,11 +110,12 @@ TEST(ActivityTest, OnlyWhatListensCanBeStopped) {
   Activity activity(clock, {});
   const std::shared_ptr<net::Reply> reply = std::make_shared<FakeReply>();
   activity.list_if_running({request_of(""), "", reply});
-  EXPECT_EQ(activity.stop(2), Activity::Stop::kUnknown);
-  EXPECT_EQ(activity.stop(1), Activity::Stop::kImpossible);
+  const std::uint64_t id = first_id(clock);
+  EXPECT_EQ(activity.stop(id + 1), Activity::Stop::kUnknown);
+  EXPECT_EQ(activity.stop(id), Activity::Stop::kImpossible);
   EXPECT_FALSE(reply->stop_switch().is_on());
   reply->stop_switch().connect();
-  EXPECT_EQ(activity.stop(1), Activity::Stop::kDone);
+  EXPECT_EQ(activity.stop(id), Activity::Stop::kDone);
   EXPECT_TRUE(reply->stop_switch().is_on());
 }
 

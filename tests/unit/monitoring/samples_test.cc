@@ -51,7 +51,7 @@ TEST_F(SampleWindowTest, StaysInOrderIfTheClockIsSetBack) {
 TEST_F(SampleWindowTest, JsonHasTheNamedSections) {
   add(1s);
   EXPECT_EQ(to_json(window_.since(), std::array<std::string_view, 1>{"raft"}),
-            R"([{"timestamp":"2027-01-08T00:00:01Z","values":{"raft":{"term":2}}}])");
+            R"([{"timestamp":"2027-01-08T00:00:01.000000000Z","values":{"raft":{"term":2}}}])");
   EXPECT_EQ(to_json({}), "[]");
 }
 
