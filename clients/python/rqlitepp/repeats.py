@@ -17,9 +17,7 @@ def check_repeats(nodes: Nodes, url: str, table: str, rows: Sequence[str]) -> bo
     if not once:
         return False
     twice = new_rows(nodes, url, inserts + inserts)
-    # A trigger may log each attempt in another table. But the rows of a view may be in any.
-    own = {name: count for name, count in once.items() if name.lower() == table.lower()}
-    for name, count in (own or once).items():
+    for name, count in once.items():
         if twice.get(name) == 2 * count:
             raise Error(f"rows stay in the buffer: after a lost response, {name} would store them twice. "
                         "Give it a constraint such as UNIQUE(id) ON CONFLICT IGNORE")

@@ -91,10 +91,10 @@ def test_boot_is_refused_in_cluster(trio, home):
     assert trio[0].rows("strong") == 0
 
 
-@pytest.mark.parametrize("body", [b"SQLite format", b""])
-def test_almost_empty_bodies_are_accepted(trio, body):
+@pytest.mark.parametrize("body, status", [(b"SQLite format", 200), (b"", 400)])
+def test_almost_empty_body_gets_the_same_status_from_each_node(trio, body, status):
     for node in trio:
-        assert node.client.send("POST", "/db/load", body).status == 200
+        assert node.client.send("POST", "/db/load", body).status == status
 
 
 def rows_of(count):

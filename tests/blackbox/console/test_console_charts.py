@@ -153,6 +153,22 @@ def test_link_draws_its_column_although_the_newest_rows_lack_it(page, columns, v
     assert legend(browser) == []
 
 
+def test_one_station_is_not_split_by_its_other_readings(page):
+    browser = page("""CREATE TABLE r(at, gas_meter, wind); INSERT INTO r
+        WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 80)
+        SELECT 1767225600 + i, i, 'N' || (i % 8) FROM n""", f"{link('r')}&chart")
+    eventually(lambda: legend(browser) == ["gas_meter\n80"])
+
+
+@pytest.mark.parametrize("columns", ["date(at, 'unixepoch') AS date, at",
+                                     "datetime(at, 'unixepoch') AS time"])
+def test_chart_of_a_view_has_its_newest_rows(page, columns):
+    browser = page(f"""CREATE VIEW v AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 2100)
+        SELECT {columns}, i FROM (SELECT 1767225600 + i AS at, i FROM n)""",
+                   link("v", axis=columns.split()[-1], draw="i") + "&chart")
+    eventually(lambda: legend(browser) == ["i\n2100"])
+
+
 def test_legend_gives_the_time_of_a_line_that_has_ended(page):
     browser = chart_of(page, "(1767225600, 'a', 1, 0), (1767225600, 'b', 2, 0), (1767312000, 'a', 3, 0)")
     eventually(lambda: legend(browser) == ["a\n3", "b\n2 at 2026-01-01 00:00:00"])

@@ -138,7 +138,9 @@ function orderOf({key, columns}, {sort, down = false, backward = false}) {
  * @param {Table} table @returns {Pick<Place, "sort" | "down"> | undefined} nothing if rows have no order
  */
 export function newestOrder({hasRowid, key, columns}) {
-  const time = hasRowid ? undefined : columns.find(({unit, content}) => unit || parseDate(content?.text ?? ""));
+  const time = hasRowid
+    ? undefined
+    : (columns.find(({unit}) => unit) ?? columns.find(({content}) => parseDate(content?.text ?? "")));
   return time || key.length ? {sort: time?.name, down: true} : undefined;
 }
 

@@ -11,7 +11,7 @@ const RIGHT = 8;
 const CHARACTER_WIDTH = 7;
 const TICK_HEIGHT = 56;
 const TICK_WIDTH = 100;  // the room for one time on the axis
-const NEAR_SHARE = 0.03;  // of the time axis
+const NEAR_SHARE = 0.01;  // of the time axis
 const LABEL_CHARACTERS_MAX = 100;
 
 const [SECOND, MINUTE, HOUR, DAY] = [1e3, 60e3, 3600e3, 86400e3];
@@ -84,11 +84,13 @@ function timeTicks(first, last, ticksMax, zone) {
   const least = (last - first) / ticksMax;
   const step = TIME_STEPS.find((each) => each >= least) ?? Math.ceil(least / DAY) * DAY;
   const [from, to] = [first, last].map((time) => time + offsetAt(time, zone));
-  return multiples(Math.ceil(from / step), Math.floor(Math.max(from, to) / step), step).map((local) => {
+  return multiples(Math.ceil(from / step), Math.floor(Math.max(from, to) / step), step).flatMap((local) => {
     const at = local - offsetAt(local - offsetAt(local, zone), zone);
     const [date, time] = clockText(at, zone).split(" ");
-    return {at, text: local % DAY === 0 ? date : time.slice(0, step < MINUTE ? 8 : 5)};
-  }).filter(({at}) => first <= at && at <= last);
+    const exists = at + offsetAt(at, zone) === local;  // clocks skip an hour in spring
+    const text = local % DAY === 0 ? date : time.slice(0, step < MINUTE ? 8 : 5);
+    return exists && first <= at && at <= last ? [{at, text}] : [];
+  });
 }
 
 /** @type {(points: Point[], time: number) => Point} */

@@ -15,7 +15,7 @@ import {isNumber, textOf} from "./values.js";
 const BARS_MAX = 100;  // rows
 
 const NAME_OF_KEY = /(^|_)((row)?id|seq|sequence|key)$/i;
-const NAME_OF_SOURCE = /(^|_)(device|sensor|host|station|meter|machine)(_?(id|name))?$/i;
+const NAME_OF_SOURCE = /^(device|sensor|host|station|machine|room|site)(_?(id|name))?$/i;
 const DAY = /^\d{4}-\d\d-\d\d$/;
 const CHECKBOXES_MAX = 8;  // more columns with numbers get a list
 const GAP_FACTOR = 3;  // times as long as is usual between two buckets of a line
@@ -232,7 +232,8 @@ export class ResultChart {
 
   /**
    * The first label that has several values, but few enough for a line each. Else a column that is named like
-   * a device, or a label whose values repeat: one line would mix them. Else a label with a single value.
+   * a device, because one line would mix them. Else, among sparse rows, a label whose values repeat. Else one
+   * with a single value.
    * @param {number | undefined} value the column that is drawn
    */
   #bestSplit(value) {
@@ -241,8 +242,10 @@ export class ResultChart {
       .map((column) => ({column, size: new Set(rows.map((row) => row[column])).size}));
     /** @type {(least: number, most: number) => number | undefined} */
     const withValues = (least, most) => labels.find(({size}) => least <= size && size <= most)?.column;
-    const source = this.#splits.find((column) => column !== value && NAME_OF_SOURCE.test(this.#columns[column]));
-    return withValues(2, STYLES) ?? source ?? withValues(2, rows.length / 2) ?? withValues(0, 1) ?? -1;
+    const source = this.#splits.find((column) => value !== undefined && column !== value &&
+      NAME_OF_SOURCE.test(this.#columns[column]));
+    return withValues(2, STYLES) ?? source ?? withValues(2, this.#isSparse ? rows.length / 2 : 0) ??
+      withValues(0, 1) ?? -1;
   }
 
   /**
