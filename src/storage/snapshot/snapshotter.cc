@@ -94,7 +94,16 @@ void Snapshotter::note_applied(const Round& round) {
   schedule_.note_applied(now, round.log_bytes, round.replay_takes);
   if (round.wal_bytes > 0) schedule_.note_written(now);
   compactor_.note_written(round.wal_bytes);
-  if (is_idle()) schedule_.wake_by(compactor_.due());
+  if (!is_idle()) return;
+  schedule_.wake_by(compactor_.due());
+  // Reads have blocked the last attempt, and fast writes could fill the rest of the disk before the
+  // next one. So the WAL's limit ends that pause, if waiting for the reads may help.
+  const bool may_await_reads = deps_.await_reads && !disk_full_ && now >= await_reads_from_;
+  if (may_await_reads && checkpointer_.is_wal_over_limit() &&
+      !schedule_.wants_snapshot(now, {.entries = 1, .is_requested = true})) {
+    relocation_.note_blocked();
+    schedule_.retry_at(now);
+  }
 }
 
 Status Snapshotter::poll(const AppliedState& applied) {

@@ -30,7 +30,7 @@ class OverlappingReadsTest : public ::testing::TestWithParam<bool> {
   }
 
   // Returns the largest size of the WAL.
-  std::uint64_t write(int rows) {
+  std::uint64_t write(int rows, Nanos apart = 100ms) {
     EXPECT_TRUE(machine_.open().ok());
     EXPECT_TRUE(machine_.apply(kCreate).ok());
     machine_.snapshotter().set_wal_bytes_for_reads(kWalBytesForReads);
@@ -40,7 +40,7 @@ class OverlappingReadsTest : public ::testing::TestWithParam<bool> {
           *sqlite::Connection::open_reader(machine_.paths().main(), false, machine_.vfs_name())));
       EXPECT_TRUE(reads_.back()->execute("BEGIN; SELECT 1 FROM t").ok());
       if (reads_.size() > 2) reads_.pop_front();
-      machine_.clock().advance(100ms);
+      machine_.clock().advance(apart);
       EXPECT_EQ(machine_.apply(insert_row(i)).text(), "");
       largest = std::max(largest, machine_.snapshotter().wal_bytes_now());
     }
@@ -58,6 +58,10 @@ TEST_P(OverlappingReadsTest, SnapshotWaitsForThemOnceTheWalIsTooLarge) {
   EXPECT_LT(write(200), kWalBytesForReads * 5 / 4);
   EXPECT_LT(waits_, 15);
   EXPECT_EQ(machine_.snapshotter().counters().moved, 0U);
+}
+
+TEST_P(OverlappingReadsTest, BoundHoldsHoweverFastTheWritesCome) {
+  EXPECT_LT(write(200, 1us), kWalBytesForReads * 5 / 4);
 }
 
 TEST_P(OverlappingReadsTest, ReadsThatDoNotEndHoldUpOnlyOneSnapshot) {
