@@ -22,7 +22,9 @@ def test_text_and_numbers_arrive_and_no_formula(tmp_path):
             (tmp_path / "result.csv").write_bytes(browser.downloaded("result.csv"))
         finally:
             browser.stop()
+    # Without a window, it does not look at the byte-order mark. The filter names commas, quotes and UTF-8.
     subprocess.run(["soffice", f"-env:UserInstallation=file://{tmp_path}/office", "--headless",
+                    "--infilter=CSV:44,34,76",
                     "--convert-to", "fods", "result.csv"], cwd=tmp_path, check=True, capture_output=True)
     cells = list(ElementTree.parse(tmp_path / "result.fods").iter(TABLE + "table-cell"))
     assert not any(cell.get(TABLE + "formula") for cell in cells)
