@@ -2,7 +2,7 @@
 
 import {ask} from "./api.js";
 import {actionButton, arrange, byId, count, duration, element} from "./page.js";
-import {PATIENCE, Poll} from "./poll.js";
+import {POLL_TIMEOUT, Poll} from "./poll.js";
 import {planTree} from "./result.js";
 import {explain} from "./script.js";
 
@@ -126,7 +126,7 @@ const slowEntry = (each) => ({key: each.sql, sql: each.sql,
     `all, the last one ${each.stopped ? "was stopped " : ""}${time(each.ended_seconds_ago)} ago`});
 
 async function refresh() {
-  const activity = JSON.parse(await ask("GET", "/activity", PATIENCE));
+  const activity = JSON.parse(await ask("GET", "/activity", POLL_TIMEOUT));
   runningList.show(runningEntries(activity));
   slowestList.show(activity.slowest.map(slowEntry));
 }

@@ -26,6 +26,8 @@ const IN_PLAIN_ENGLISH = [
 // forget the password.
 export const HEADERS = {"X-Rqlite-Console": "1"};
 
+export const UNAUTHORIZED = 401;
+
 // What went wrong with a request. `status` is 0 if no response came, and 401 for a missing permission.
 // `text` is the body of the response.
 export class Failure extends Error {
@@ -39,7 +41,7 @@ export class Failure extends Error {
 
 function explain(path, status, text) {
   if (status === 0) return "The node does not answer. It may be stopped or unreachable.";
-  if (status === 401) {
+  if (status === UNAUTHORIZED) {
     const permission = PERMISSIONS[path.split(/\?|\/\d/)[0]];
     return `Your user may not do this: it needs the permission ${permission}.`;
   }

@@ -1,5 +1,5 @@
 // @ts-check
-// What the user has chosen for a chart, and its form in a URL. The chart suggests whatever is missing.
+// What the user has chosen for a chart, and its form in a URL. The chart suggests the missing columns.
 
 /**
  * @typedef {object} Choice with the names of columns

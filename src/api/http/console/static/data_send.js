@@ -1,12 +1,13 @@
 // @ts-check
 // The way from an empty database to a chart: a sample table, and the command that sends a row.
 
-import {apiUrl, ask, runOne} from "./api.js";
+import {apiUrl, runOne, UNAUTHORIZED} from "./api.js";
 import {goTo} from "./data_place.js";
 import {inUnit, isNamedLikeTime} from "./data_time.js";
 import {letterGroups} from "./letter_groups.js";
 import {actionButton, copyButton, count, element} from "./page.js";
-import {PATIENCE, pause} from "./poll.js";
+import {pause} from "./poll.js";
+import {askQueues} from "./queue_states.js";
 
 /** @import {Column, Table} from "./data_catalog.js" */
 
@@ -77,14 +78,15 @@ function curlLine({name, columns, key, hasRowid}) {
 async function pointToLetters(place, name) {
   for (await pause(LETTERS_EVERY_MS); place.isConnected; await pause(LETTERS_EVERY_MS)) {
     if (document.hidden || !place.parentElement?.checkVisibility()) continue;
-    let own;
+    let queues;
     try {
-      own = JSON.parse(await ask("GET", "/db/queue?all", PATIENCE));
+      queues = await askQueues(false);
     } catch (error) {
-      if (/** @type {import("./api.js").Failure} */ (error).status === 401) return; // the user may not queue rows
+      // Such a user may not queue rows either.
+      if (/** @type {import("./api.js").Failure} */ (error).status === UNAUTHORIZED) return;
       continue; // the banner tells of an outage
     }
-    const [group] = letterGroups(Object.entries({...own.other_nodes, [own.node]: own})).filter(
+    const [group] = letterGroups(queues).filter(
       ({table, error}) => table.toLowerCase() === name.toLowerCase() || error.startsWith("no such table"),
     );
     const text = group ? `${count(group.rows, "queued row")} could not be stored: ${group.error}. ` : "";

@@ -1,13 +1,13 @@
 // @ts-check
 // What the header says on all pages: the node's state, and the banner with its troubles.
 
+import {UNAUTHORIZED} from "./api.js";
 import {byId, showError} from "./page.js";
 import {pause} from "./poll.js";
 
 /** @typedef {{text: string, kind: string}} State */
 /** @typedef {Error & {status?: number}} Failure */
 
-const UNAUTHORIZED = 401;
 const NO_ANSWER = [0, 502, 504]; // the last two from a proxy
 
 const badge = /** @type {HTMLElement} */ (byId("state"));
@@ -42,7 +42,7 @@ export function showState(state = knownState) {
 }
 
 export function forgetState() {
-  troubles.clear(); // nobody knows whether they last
+  troubles.clear(); // the page cannot tell whether they last
   knownState = {text: "Unknown", kind: "bad"};
 }
 
@@ -58,7 +58,7 @@ function noteOutcome(source, failure) {
 }
 
 /**
- * Repeats `work` while somebody can see the tab, and reports its failures. It ends only if the user lacks the
+ * Repeats `work` while the user can see the tab, and reports its failures. It ends only if the user lacks the
  * permission, because the node would log each refusal.
  * @param {string} source @param {number} everyMs @param {() => Promise<unknown>} work
  */

@@ -2,7 +2,7 @@
 // The small charts of the last minutes, on the Status and Queue pages.
 
 import {number} from "./chart.js";
-import {button, element} from "./page.js";
+import {button, element, keepInUrl} from "./page.js";
 import {TimePlot} from "./plots.js";
 import {MINUTES_MAX} from "./readings.js";
 
@@ -11,25 +11,28 @@ const MINUTES = [1, 5, 15, MINUTES_MAX];
 /** The buttons that choose how far the charts of a page reach back. */
 export class MinutesChoice {
   minutes = MINUTES_MAX;
+  #page;
   #buttons;
 
-  /** @param {() => void} onChoice */
-  constructor(onChoice) {
+  /** @param {string} page whose URL holds the choice @param {() => void} onChoice */
+  constructor(page, onChoice) {
+    this.#page = page;
     this.#buttons = MINUTES.map((minutes) => button(`${minutes} min`, () => {
-      this.choose(minutes);
+      this.#choose(minutes);
       onChoice();
     }));
     this.element = element("span", {class: "segments", role: "group", "aria-label": "Range"}, ...this.#buttons);
   }
 
+  /** @param {string} [parameters] of the page's URL */
+  open(parameters) { this.#choose(new URLSearchParams(parameters).get("minutes")); }
+
   /** @param {unknown} wanted anything but one of the choices stands for the longest */
-  choose(wanted) {
+  #choose(wanted) {
     this.minutes = MINUTES.find((each) => each === Number(wanted)) ?? MINUTES_MAX;
     this.#buttons.forEach((each, i) => each.setAttribute("aria-pressed", MINUTES[i] === this.minutes));
+    keepInUrl(this.#page, {minutes: this.minutes !== MINUTES_MAX && this.minutes});
   }
-
-  /** The choice for a URL, which needs none for the default. */
-  get parameter() { return this.minutes === MINUTES_MAX ? "" : String(this.minutes); }
 }
 
 export class MetricChart {

@@ -1,12 +1,12 @@
 // @ts-check
 // Keeps the values of a page current, and marks them while that fails.
 
+import {UNAUTHORIZED} from "./api.js";
 import {byId, element, showError, timeOfDay} from "./page.js";
 
 /** How long a poll waits for a node that hangs. */
-export const PATIENCE = {wait: 8000};
+export const POLL_TIMEOUT = {wait: 8000};
 const REFRESH_EVERY_MS = 2000;
-const UNAUTHORIZED = 401;
 
 /**
  * Ends early when the user looks at the tab again.
@@ -27,7 +27,7 @@ export function pause(ms) {
 /** The line at the top of a page that says why its values are old. It also dims them. */
 export class Staleness {
   #section;
-  #line = element("p", {class: "error notice staleness", role: "alert", hidden: true});
+  #line = element("p", {class: "error notice", role: "alert", hidden: true});
   /** @type {number | undefined} */
   #freshAt;
 

@@ -3,7 +3,7 @@
 
 import {inPlainEnglish} from "./api.js";
 import {LiveSwitch} from "./live.js";
-import {byId, element, showError} from "./page.js";
+import {byId, element, showError, timeOfDay} from "./page.js";
 import {outcomeSection, RowsView, shownAmongSeveral} from "./result.js";
 import {IS_WRITE, statementsOf} from "./script.js";
 
@@ -82,7 +82,7 @@ export class LiveQuery {
       if (reason) rows.element.hidden = true;
       else rows.show(result);
     });
-    byId("took")?.replaceChildren(`Updated at ${new Date().toLocaleTimeString("en-GB")}`);
+    byId("took")?.replaceChildren(`Updated at ${timeOfDay(Date.now())}`);
   }
 
   /** @param {string} reason */

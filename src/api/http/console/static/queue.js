@@ -1,12 +1,12 @@
 // @ts-check
 // The page about the write queues of all members. queue_senders.js and queue_letters.js draw its lower parts.
 
-import {ask} from "./api.js";
 import {MetricChart, MinutesChoice} from "./metric_chart.js";
-import {byId, bytes, element, keepInUrl, table} from "./page.js";
-import {PATIENCE, Poll} from "./poll.js";
+import {byId, bytes, element, table} from "./page.js";
+import {Poll} from "./poll.js";
 import {showLetters} from "./queue_letters.js";
 import {sendersView} from "./queue_senders.js";
+import {askQueues} from "./queue_states.js";
 import {gridOf, Readings, sumOf} from "./readings.js";
 
 /** @typedef {[string, any][]} Queues pairs of a node's id and its state, or its `error` */
@@ -24,10 +24,7 @@ const SERIES = {
 const rates = new MetricChart("Queued writes", "requests per second, on all nodes");
 const depths = new MetricChart("Not stored yet", "requests, on all nodes");
 const poll = new Poll("queue", refresh);
-const range = new MinutesChoice(() => {
-  keepInUrl("queue", {minutes: range.parameter});
-  showCharts();
-});
+const range = new MinutesChoice("queue", showCharts);
 
 /** @type {Map<string, Readings>} By node. */
 const readings = new Map();
@@ -47,12 +44,6 @@ const valuesOf = (state) => ({
 /** @param {Record<string, import("./readings.js").Values>} sections of a sample */
 const stateIn = (sections) =>
   Object.fromEntries(Object.entries(SERIES).map(([field, name]) => [field, sections["queue.metrics"][name]]));
-
-/** @param {boolean} withSamples @returns {Promise<Queues>} */
-async function askQueues(withSamples) {
-  const own = JSON.parse(await ask("GET", `/db/queue?all${withSamples ? "&samples" : ""}`, PATIENCE));
-  return Object.entries({...own.other_nodes, [own.node]: own}).sort();
-}
 
 /** @param {string} node */
 const lacksSamples = (node) => readings.get(node)?.lacksSamples ?? true;
@@ -127,8 +118,7 @@ export function startQueue() {
   byId("queue-charts")?.append(rates.figure, depths.figure);
   byId("queue-heading")?.append(range.element);
   return (parameters) => {
-    range.choose(new URLSearchParams(parameters).get("minutes"));
-    keepInUrl("queue", {minutes: range.parameter});
+    range.open(parameters);
     poll.now();
   };
 }

@@ -5,7 +5,7 @@ import {ask} from "./api.js";
 import {isSelectable, letterGroups, selectionOf} from "./letter_groups.js";
 import {parseLetter, statementsView} from "./letter_rows.js";
 import {actionButton, arrange, byId, confirmed, count, element, table} from "./page.js";
-import {PATIENCE} from "./poll.js";
+import {POLL_TIMEOUT} from "./poll.js";
 
 /** @import {Group} from "./letter_groups.js" */
 /** @import {Letter} from "./letter_rows.js" */
@@ -98,7 +98,7 @@ async function select(group) {
   for (const {node, last} of lastLetters) {
     const path = `${lettersOf(node)}&to=${last}${selectionOf(group)}`;
     try {
-      parts.push({node, path, counts: JSON.parse(await ask("GET", `${path}&count`, PATIENCE))});
+      parts.push({node, path, counts: JSON.parse(await ask("GET", `${path}&count`, POLL_TIMEOUT))});
     } catch (error) {
       troubles.push(`The letters of node ${node} stay: ${/** @type {Error} */ (error).message}`);
     }
@@ -249,7 +249,7 @@ function letterRow(letter) {
 /** @param {string} node @param {number} total of all its letters */
 async function letterList(node, total) {
   const selection = chosen ? selectionOf(chosen) : "";
-  const text = await ask("GET", `${lettersOf(node)}&limit=${LETTERS_SHOWN_MAX}${selection}`, PATIENCE);
+  const text = await ask("GET", `${lettersOf(node)}&limit=${LETTERS_SHOWN_MAX}${selection}`, POLL_TIMEOUT);
   const rows = text
     .split("\n")
     .filter(Boolean)

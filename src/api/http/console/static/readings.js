@@ -12,7 +12,7 @@
 export const MINUTES_MAX = 30;
 const SAMPLED_EVERY_MS = 10000;
 const POLLED_EVERY_MS = 2000;
-const APART_MS_MAX = 25000; // beyond it, nobody knows when something happened between two readings
+const APART_MS_MAX = 25000; // if two readings are further apart, the chart has a gap between them
 
 /** @param {number} minutes @param {number} end @returns {Grid} */
 export function gridOf(minutes, end) {

@@ -1,9 +1,8 @@
 // The page that loads a file into the database.
 
-import {ask, errorIn, inPlainEnglish, transfer} from "./api.js";
+import {ask, errorIn, inPlainEnglish, transfer, UNAUTHORIZED} from "./api.js";
 import {attempt, byId, bytes, confirmed, element} from "./page.js";
 
-const UNAUTHORIZED = 401;
 const DATABASE_HEAD = "SQLite format 3\0";
 
 let chosen = null;  // {name, content, path, type}

@@ -26,7 +26,7 @@ export function planTree(rows) {
   return lists.get(0);
 }
 
-export const isPlan = (result) => result.columns?.join() === "id,parent,notused,detail";
+const isPlan = (result) => result.columns?.join() === "id,parent,notused,detail";
 
 // Pauses now and then, so that the page goes on working.
 async function fileOf(lines, type) {

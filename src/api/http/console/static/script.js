@@ -1,9 +1,8 @@
 // Runs a text with any number of SQL statements.
 
-import {ask, inPlainEnglish, run, runUntilCancelled} from "./api.js";
+import {ask, inPlainEnglish, run, runUntilCancelled, UNAUTHORIZED} from "./api.js";
 
 export const IS_WRITE = "attempt to change database via query operation";
-const UNAUTHORIZED = 401;
 const LEVEL_TOO_LOW = [404, 501];
 
 // A statement without its comments and quotes, for the patterns below.

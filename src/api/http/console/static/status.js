@@ -1,16 +1,15 @@
 // The page about how the node and its cluster are.
 
-import {ask} from "./api.js";
+import {ask, UNAUTHORIZED} from "./api.js";
 import {forgetState, repeat, report, showState} from "./health.js";
 import {MinutesChoice} from "./metric_chart.js";
-import {byId, bytes, copyButton, count, duration, element, keepInUrl, recall, remember, sortHeads,
+import {byId, bytes, copyButton, count, duration, element, recall, remember, sortHeads,
   table} from "./page.js";
-import {PATIENCE, Staleness} from "./poll.js";
+import {POLL_TIMEOUT, Staleness} from "./poll.js";
 import {figures as chartFigures, readMetrics, showCharts} from "./status_charts.js";
 
 const STATUS_MS = 5000;
 const METRICS_MS = 2000;
-const UNAUTHORIZED = 401;
 
 const without = (tree, ...names) =>
   Object.fromEntries(Object.entries(tree ?? {}).filter(([name]) => !names.includes(name)));
@@ -35,13 +34,10 @@ let metrics = {};
 let chartsLoop = null;
 
 const staleness = new Staleness("status");
-const range = new MinutesChoice(() => {
-  keepInUrl("status", {minutes: range.parameter});
-  drawCharts();
-});
+const range = new MinutesChoice("status", drawCharts);
 
 // Replaces what is shown in `place`, but not if it would stay the same, so that the focus stays where it
-// is. While somebody selects it to copy it, it is marked as old instead.
+// is. While the user has selected its text, the page marks it as old instead.
 function renew(place, ...children) {
   const selection = getSelection();
   const same = children.length === place.childNodes.length &&
@@ -172,7 +168,7 @@ function showNodes() {
 }
 
 async function refreshNodes() {
-  nodes = JSON.parse(await ask("GET", "/nodes?ver=2&timeout=2s&nonvoters", PATIENCE)).nodes;
+  nodes = JSON.parse(await ask("GET", "/nodes?ver=2&timeout=2s&nonvoters", POLL_TIMEOUT)).nodes;
   const silent = nodes.filter((node) => !node.reachable);
   report("nodes", silent.length
     ? `${silent.length} of ${count(nodes.length, "node")} cannot be reached from here: ` +
@@ -184,7 +180,7 @@ async function refreshNodes() {
 async function refreshStatus() {
   try {
     // At first the browser may have to ask for a login, which takes its time.
-    nodeStatus = JSON.parse(await ask("GET", "/status", nodeStatus ? PATIENCE : {}));
+    nodeStatus = JSON.parse(await ask("GET", "/status", nodeStatus ? POLL_TIMEOUT : {}));
     showFigures();
     showJobs();
     showSections();
@@ -240,10 +236,9 @@ export function startStatus() {
   });
   // Without the permission, the other pages must still learn of an outage.
   repeat("status", STATUS_MS, refreshStatus)
-    .then(() => repeat("health", STATUS_MS, () => ask("GET", "/health", PATIENCE)));
+    .then(() => repeat("health", STATUS_MS, () => ask("GET", "/health", POLL_TIMEOUT)));
   return (parameters) => {
-    range.choose(new URLSearchParams(parameters).get("minutes"));
-    keepInUrl("status", {minutes: range.parameter});
+    range.open(parameters);
     drawCharts();
   };
 }

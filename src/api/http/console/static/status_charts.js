@@ -4,7 +4,7 @@
 import {ask} from "./api.js";
 import {seconds} from "./chart.js";
 import {MetricChart} from "./metric_chart.js";
-import {PATIENCE} from "./poll.js";
+import {POLL_TIMEOUT} from "./poll.js";
 import {gridOf, Readings, sumOf} from "./readings.js";
 
 /** @import {Values} from "./readings.js" */
@@ -34,10 +34,10 @@ const parseMetrics = (text) =>
 /** @returns {Promise<Values>} the present value of each series */
 export async function readMetrics() {
   if (readings.lacksSamples) {
-    const samples = JSON.parse(await ask("GET", "/metrics/samples?key=metrics,queue.metrics", PATIENCE));
+    const samples = JSON.parse(await ask("GET", "/metrics/samples?key=metrics,queue.metrics", POLL_TIMEOUT));
     readings.addSamples(samples, (sections) => ({...sections.metrics, ...sections["queue.metrics"]}));
   }
-  const series = parseMetrics(await ask("GET", "/metrics", PATIENCE));
+  const series = parseMetrics(await ask("GET", "/metrics", POLL_TIMEOUT));
   readings.add(Object.fromEntries(series.filter(([name]) => KEPT.test(name))), Date.now());
   return Object.fromEntries(series);
 }
