@@ -322,8 +322,8 @@ def test_read_only_node_refuses_only_voter_with_older_data(voter_and_reader):
     reader.launch()
     why = "the only voter was started with an older copy of its data directory"
     eventually(lambda: why in reader.log())
-    answer = reader.client.send("GET", "/readyz")
-    assert answer.status == 503 and why in answer.text
+    eventually(lambda: why in reader.client.send("GET", "/readyz").text)
+    assert reader.client.send("GET", "/readyz").status == 503
 
 
 @pytest.mark.quick

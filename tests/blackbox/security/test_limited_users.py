@@ -163,6 +163,8 @@ def check_cells(node, way):
         if sql in WRITES:
             # Without a change of the schema, which would empty the cache.
             as_root(node, RESET if "extra" in sql or "PRAGMA" in sql else RESET[2:])
+            # What the reader sends runs as a read, and at the level none it sees this node's schema.
+            eventually(lambda: as_root(node, STATE, "/db/query?level=none") == before)
         for name, expected in zip(("agent", "reader", "logger"), outcomes):
             response = send(node, name, sql)
             cell = (way, sql, name, response)
