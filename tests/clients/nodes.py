@@ -9,7 +9,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "blackbox/support"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
 from certificates import Authority  # noqa: E402  (found by the line above)
 from node import HOST, ROOT, RQLITED, Node, eventually, free_ports, is_free, run  # noqa: E402, F401

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 # What drives single nodes is shared with the black-box tests.
-sys.path.append(str(Path(__file__).resolve().parents[1] / "blackbox/support"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 
 from cluster import Cluster  # noqa: E402  (found by the line above)
 from network import NotAllowed  # noqa: E402

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "blackbox/support"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 
 from installations import (Installation, built, install_archive, install_deb, install_image,  # noqa: E402
                            install_rpm)

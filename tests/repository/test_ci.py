@@ -30,7 +30,7 @@ def slow_tests_of(*files):
     (["src/storage/sqlite/amalgamation/alter_column.c"], "patches server simulation sqlite"),
     (["src/api/hrana/endpoint.cc"], "clients hrana server"),
     (["src/services/transactions/host.h"], "clients server simulation transactions"),
-    (["tests/blackbox/support/node.py"], "clients"),
+    (["tests/support/node.py"], "clients"),
     (["docs/guides/libsql-clients.md"], "clients"),
     (["docs/guides/connect-your-tools.md"], "clients"),
     (["src/history_tool/main.cc", "src/tools/removed/file.cc"], ""),  # no unit tests

@@ -258,7 +258,7 @@ class Hostile:
     def __init__(self, node):
         self._process = subprocess.Popen(
             [sys.executable, Path(__file__).with_name("hostile.py"), str(node.port)],
-            env={"PYTHONPATH": str(Path(__file__).parents[1] / "support")})
+            env={"PYTHONPATH": str(Path(__file__).parents[2] / "support")})
 
     def __enter__(self):
         return self

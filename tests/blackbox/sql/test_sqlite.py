@@ -206,7 +206,7 @@ def test_mathematical_functions_are_equal_on_all_processors():
     """The C library has other functions for each kind of processor, with other last digits."""
     def results(**environment):
         return subprocess.run([sys.executable, "-c", MATHEMATICS], check=True,
-                              cwd=Path(__file__).parents[1] / "support",
+                              cwd=Path(__file__).parents[2] / "support",
                               env=os.environ | environment, capture_output=True, text=True).stdout
 
     plain = results(GLIBC_TUNABLES="glibc.cpu.hwcaps=-FMA,-FMA4,-AVX2,-FMA_Usable,-AVX2_Usable")

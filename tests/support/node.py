@@ -12,7 +12,7 @@ from pathlib import Path
 
 from client import Client
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 RQLITED = os.path.abspath(os.environ.get("RQLITED", ROOT / "build/release/bin/rqlited"))
 HOST = "127.0.0.1"
 

@@ -8,7 +8,7 @@ ROW, DONE = 100, 101
 INTEGER, REAL, TEXT, BLOB, NULL = range(1, 6)
 TRANSIENT = ctypes.c_void_p(-1)
 
-ROOT = Path(__file__).resolve().parents[3]
+ROOT = Path(__file__).resolve().parents[2]
 # Python's module asks for a library of that name, and the system does not load a second one.
 _library = ctypes.CDLL(str(ROOT / "build/release/lib/libsqlite3.so.0"), ctypes.RTLD_GLOBAL)
 
