@@ -25,9 +25,6 @@ if(RQLITE_PRECOMPILE)
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 
-# A build folder of release 0.4.0 has this set, and would join SQLite's sources.
-set(CMAKE_UNITY_BUILD OFF)
-
 # add_joined_sources(<target> <source>...)
 #
 # Adds the sources, up to RQLITE_UNITY of them in each unity file. CMake's own unity files contain absolute

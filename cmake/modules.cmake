@@ -1,6 +1,4 @@
 add_custom_target(all_tests)
-add_custom_target(unit_tests)  # its name in release 0.4.0
-add_dependencies(unit_tests all_tests)
 
 # Few tests of these modules start a thread, so the thread sanitizer gets only the test files that match
 # RQLITE_STARTS_THREADS. tests/repository checks that their fixtures start none.

@@ -16,7 +16,7 @@ die() {
 }
 
 usage="usage: install.sh --from <URL or folder> [--to <folder>] [--version <version>] [--static]"
-programs="rqlited rqlite rqbench"
+programs="rqlited rqlite rqbench rqlite-history"
 
 read_arguments() {
   from='' to=${HOME:+$HOME/.local/bin} version='' kind=''
@@ -117,8 +117,6 @@ main() {
   trap 'exit 1' HUP INT TERM
   choose_archive
   unpack_archive
-  # Releases up to 0.3.0 do not have it.
-  [ ! -e "$work/$name/rqlite-history" ] || programs="$programs rqlite-history"
   install_programs
   echo "Installed $(echo "$programs" | sed 's/ /, /g') of $name in $to."
   case :$PATH: in

@@ -67,10 +67,10 @@ groups:
           summary: "The write queue of {{ $labels.instance }} is nearly full"
       - alert: RqliteQueuedRequestsLost
         # A node finds most losses at its start, before the first scrape, so increase() would miss them.
-        expr: rqlite_queue_lost_requests_total > 0 or increase(rqlite_queue_dropped_dead_letters_total[1h]) > 0
+        expr: rqlite_queue_lost_requests_total > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost queued requests or dead letters"
+          summary: "{{ $labels.instance }} has lost queued requests"
       # These become trouble when something else fails.
       - alert: RqliteNodeDown
         expr: >-

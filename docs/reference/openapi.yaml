@@ -314,7 +314,6 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
     post:
@@ -359,7 +358,6 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
   /db/watch:
@@ -491,7 +489,6 @@ paths:
         "422": {$ref: "#/components/responses/KeyReused"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/cancel:
     post:
@@ -519,11 +516,6 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "404":
           description: No such request runs, or it has not become a long write yet.
-          content:
-            text/plain:
-              schema: {type: string}
-        "409":
-          description: The cluster's level is below 6.
           content:
             text/plain:
               schema: {type: string}
@@ -567,7 +559,6 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/NoLeaderToRedirectTo"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
   /db/sql:
     get:
@@ -643,7 +634,6 @@ paths:
         "413": {$ref: "#/components/responses/TooLarge"}
         "422": {$ref: "#/components/responses/TransactionFailed"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/StatementsUnavailable"}
         "504": {$ref: "#/components/responses/TransactionUnknown"}
   /db/transaction/{name}:
@@ -1110,7 +1100,6 @@ paths:
         "410": {$ref: "#/components/responses/JobCancelled"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
     delete:
       operationId: eraseHistory
@@ -1142,7 +1131,6 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
   /db/history/jobs:
@@ -1184,7 +1172,6 @@ paths:
         "401": {$ref: "#/components/responses/Unauthorized"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /db/history/jobs/{id}:
     delete:
@@ -1212,7 +1199,6 @@ paths:
         "404": {description: No job with this id runs., content: {text/plain: {}}}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
   /db/undo/{write}:
     get:
@@ -1252,7 +1238,6 @@ paths:
         "410": {$ref: "#/components/responses/JobCancelled"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
     post:
@@ -1298,7 +1283,6 @@ paths:
         "410": {$ref: "#/components/responses/JobCancelled"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
   /db/backup:
@@ -1333,7 +1317,6 @@ paths:
         "410": {$ref: "#/components/responses/JobCancelled"}
         "429": {$ref: "#/components/responses/TooManyPasswords"}
         "500": {$ref: "#/components/responses/Failed"}
-        "501": {$ref: "#/components/responses/LevelTooLow"}
         "503": {$ref: "#/components/responses/Unavailable"}
         "507": {$ref: "#/components/responses/DiskFull"}
   /db/load:
@@ -1818,7 +1801,7 @@ paths:
             text/plain:
               schema: {type: string}
         "409":
-          description: The ID is that of a write or of a transaction, or the cluster's level is below 6.
+          description: The ID is that of a write or of a transaction.
           content:
             text/plain:
               schema: {type: string}
@@ -2578,11 +2561,6 @@ components:
       content:
         text/plain:
           schema: {type: string}
-    LevelTooLow:
-      description: The feature needs a higher cluster level. Finish the upgrade.
-      content:
-        text/plain:
-          schema: {type: string}
     Unavailable:
       description: The node is starting, stopping or overloaded, or has no leader.
       headers:
@@ -2995,7 +2973,6 @@ components:
       required: [error]
       properties:
         error: {type: string}
-        message: {type: string, description: "The text that 0.6.0 sent, if it differs."}
     NodeId:
       type: object
       required: [id]

@@ -265,6 +265,9 @@ Status Node::check_data_with_peers(const std::function<bool()>& stop_is_wanted) 
       check_recovery(peers_, options_, *cluster_, posix_file_system(), clock_, stop_is_wanted)
           .with_context("failed to open store"));
   if (peers_.recovery) return {};
+  RETURN_IF_ERROR(
+      check_releases_of_members(options_, *cluster_, posix_file_system(), stop_is_wanted)
+          .with_context("clustering failure"));
   return check_is_no_copy(options_, *cluster_, posix_file_system(), stop_is_wanted)
       .with_context("clustering failure");
 }

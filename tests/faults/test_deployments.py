@@ -326,8 +326,6 @@ def test_archive_of_an_earlier_release_restores_and_continues(container):
     for program in (EARLIER, RQLITED, RQLITED, RQLITED):
         node = container()
         node.program = program
-        if not keys:
-            node.flags = node.flags[2:]  # 0.4.0 cannot restore from an empty storage
         node.start()
         if not keys:
             node.client.must(TABLE)

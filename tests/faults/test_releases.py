@@ -167,8 +167,6 @@ def test_follower_serves_live_queries_under_a_leader_of_the_earlier_release(mixe
 
 def test_follower_serves_mcp_tools_under_a_leader_of_the_earlier_release(mixed_pair) -> None:
     leader, follower = mixed_pair
-    if leader.client.send("GET", "/db/dry-run").status == 404:
-        pytest.skip("the earlier release lacks the routes of the tools")
     await_recording(leader)
     agent = Agent(follower)
     agent.write("CREATE TABLE t(n); INSERT INTO t VALUES(1)")
@@ -177,7 +175,7 @@ def test_follower_serves_mcp_tools_under_a_leader_of_the_earlier_release(mixed_p
     assert "stored nothing" in agent.error("write", sql="DELETE FROM t; SELECT * FROM missing")
     name = agent.write("DELETE FROM t", key="k")
     retry = agent.must("write", sql="DELETE FROM t", key="k")
-    assert retry.startswith(("Stored by an earlier call", f"Stored as write {name} by"))
+    assert retry.startswith(f"Stored as write {name} by")
     assert agent.json("history", limit=1)["writes"][0]["write"] == name
     agent.must("preview_undo", write=name)
     agent.must("undo", write=name)

@@ -17,9 +17,6 @@ namespace rqlite::hrana {
 //
 // A baton needs no signature. A client that changes it gains nothing that it could not ask for, and
 // the name of a transaction cannot be guessed.
-//
-// Earlier releases refuse a baton with kExpired, `is_immediate`, `savepoints` or `deferral`, so a
-// stream uses these from cluster level 4 on.
 struct StreamState {
   enum class Mode : std::uint8_t {
     kAutocommit,

@@ -3,7 +3,7 @@
 #include <array>
 #include <string_view>
 
-#include "storage/command/level_hint.h"
+#include "storage/command/error_hint.h"
 
 namespace rqlite::hrana {
 namespace {
@@ -24,7 +24,7 @@ Error sqlite_error(std::string message, sqlite::ErrorCodes codes) {
 }
 
 Error statement_error(const std::string& text, sqlite::ErrorCodes codes) {
-  return sqlite_error("SQLite error: " + command::with_level_hint(text), codes);
+  return sqlite_error("SQLite error: " + command::with_hint(text), codes);
 }
 
 Error protocol_error(std::string message) { return {std::move(message), "PROTO_ERROR"}; }

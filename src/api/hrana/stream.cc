@@ -94,20 +94,19 @@ std::optional<StepResult> Stream::execute_here(Control control, std::string_view
   }
   if (begins || (control == Control::kSavepoint && mode != Mode::kOpen)) {
     state_.mode = Mode::kOpen;
-    state_.transaction = {
-        .name = {},
-        .reads_only = control == Control::kBeginReadOnly,
-        .is_savepoint = !begins,
-        .is_immediate = begins && sql::begins_immediately(sql) && database_.has_fourth_level()};
+    state_.transaction = {.name = {},
+                          .reads_only = control == Control::kBeginReadOnly,
+                          .is_savepoint = !begins,
+                          .is_immediate = begins && sql::begins_immediately(sql)};
     if (begins) return done();
   }
   // A limited user's PRAGMA runs, because it may be denied.
   if (const std::optional<bool> foreign_keys = sql::foreign_keys_set_by(sql);
       foreign_keys && !client_.sender.is_limited()) {
     if (mode != Mode::kOpen) state_.session.foreign_keys = foreign_keys;
-    // In a transaction, it applies only to DROP TABLE, from level 4 on. The branch and all members
-    // must run it for that.
-    if (mode != Mode::kOpen || !database_.has_fourth_level()) return done();
+    // In a transaction, it applies only to DROP TABLE. The branch and all members must run it for
+    // that.
+    if (mode != Mode::kOpen) return done();
   }
   // A client that parks rows there, and then drops the original, would lose both.
   if (mode != Mode::kOpen && sql::temporary_object_of(sql)) {
@@ -182,7 +181,7 @@ void Stream::run(const Statement& statement, bool describes, Then then) {
            }
          }
          // As in SQLite, it lasts to the end of the next transaction, even one of one statement.
-         if (step.ok() && defers_foreign_keys(sql) && database_.has_fourth_level()) {
+         if (step.ok() && defers_foreign_keys(sql)) {
            state_.deferral = sql;
          } else if (!sql.empty() && sql::first_keyword(sql) != sql::Keyword::kPragma) {
            state_.deferral.clear();
@@ -230,7 +229,7 @@ void Stream::run_in_transaction(Bytes request, std::string_view sql, bool defers
 // `open`: how many there are after the statement.
 void Stream::note_savepoints(std::string_view sql, const StepResult& result, std::size_t open) {
   std::vector<std::string>& names = state_.transaction.savepoints;
-  if (!state_.transaction.is_savepoint || !database_.has_fourth_level()) return;
+  if (!state_.transaction.is_savepoint) return;
   if (result.ok() && names.size() + 1 == open && sql::control_of(sql) == Control::kSavepoint) {
     if (auto name = sql::savepoint_in(sql, Control::kSavepoint)) names.push_back(*std::move(name));
   }
@@ -341,7 +340,7 @@ bool Stream::execute_atomically(bool reads_only, std::span<const Statement> stat
 }
 
 bool Stream::execute_script(std::span<const Statement> statements, Then then) {
-  if (statements.size() < 2 || !client_.may_write || !database_.has_fourth_level()) return false;
+  if (statements.size() < 2 || !client_.may_write) return false;
   sql::Nesting nesting;
   std::vector<bool> is_in_transaction;  // before each statement
   for (const Statement& each : statements) {
@@ -421,19 +420,18 @@ void Stream::send(Bytes request, bool reads_only, requests::Requests::Then then)
 
 void Stream::call(Call::End end, Bytes request, OnReply then) {
   const StreamState::Transaction& transaction = state_.transaction;
-  database_.call(
-      {.name = transaction.name,
-       .begin = {.level = client_.level,
-                 .reads_only = transaction.reads_only || !client_.may_write,
-                 .native = true,
-                 .session = state_.session,
-                 .is_immediate = transaction.is_immediate && database_.has_fourth_level()},
-       .user = client_.user,
-       .sender = client_.sender,
-       .number = transaction.name.empty() ? 0 : transaction.calls,
-       .request = std::move(request),
-       .end = end},
-      posted(database_, std::move(then)));
+  database_.call({.name = transaction.name,
+                  .begin = {.level = client_.level,
+                            .reads_only = transaction.reads_only || !client_.may_write,
+                            .native = true,
+                            .session = state_.session,
+                            .is_immediate = transaction.is_immediate},
+                  .user = client_.user,
+                  .sender = client_.sender,
+                  .number = transaction.name.empty() ? 0 : transaction.calls,
+                  .request = std::move(request),
+                  .end = end},
+                 posted(database_, std::move(then)));
 }
 
 void Stream::reply_later(StepResult result, Then then) {
@@ -474,9 +472,7 @@ StepResult Stream::fail(int status, Error error) {
 StepResult Stream::transaction_is_gone(std::string why, Stored stored) {
   if (stored == Stored::kYes) return fail(400, {std::move(why), "TRANSACTION_COMMITTED"});
   is_in_doubt_ = stored == Stored::kUnknown && state_.transaction.name == continued_;
-  if (state_.mode == Mode::kOpen) {
-    state_.mode = database_.has_fourth_level() ? Mode::kExpired : Mode::kFailed;
-  }
+  if (state_.mode == Mode::kOpen) state_.mode = Mode::kExpired;
   // After STREAM_EXPIRED, a program may send the whole request again.
   return StepResult::failed({std::move(why), may_have_written_ ? kAborted : kStreamExpired});
 }

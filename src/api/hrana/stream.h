@@ -37,8 +37,6 @@ class Database {
   [[nodiscard]] virtual std::uint64_t text_bytes_max(std::uint64_t results_bytes) const = 0;
   // Responds to the client with the results of `read`. Returns false if only run() can read them.
   virtual bool stream(CursorRead read) = 0;
-  // Whether the cluster has level 4, and so scripts, the write lock, and all fields of a baton.
-  [[nodiscard]] virtual bool has_fourth_level() const = 0;
   // The PRAGMA foreign_keys that a new stream begins with; nullopt: that of all other requests.
   [[nodiscard]] virtual std::optional<bool> first_foreign_keys() const = 0;
   // Runs `work` later, on a thread that serves the request: after a large result, on another one.

@@ -33,6 +33,11 @@ namespace {
 
 using Body = Traits::Body;
 
+command::User user_for(const auth::Identity& identity) {
+  return {identity.name, identity.limits,
+          std::chrono::ceil<std::chrono::milliseconds>(identity.time_limit)};
+}
+
 }  // namespace
 
 // What a refusal must know of its request.
@@ -92,7 +97,7 @@ std::optional<net::Response> Api::find_route(net::Request& request, const Route*
   Result<net::Parameters> parameters = net::Parameters::parse(request.raw_query);
   if (!parameters.ok()) return net::Response::text(400, parameters.error().text());
   request.parameters = std::move(*parameters);
-  // In the query too, because an earlier release takes any switch for on if it gets the request.
+  // In the query too, because release 0.8.0 takes any switch for on if it gets the request.
   if (drop_switches_that_are_off(request.parameters)) {
     request.raw_query = request.parameters.to_query();
   }
@@ -185,17 +190,6 @@ command::User Api::writer_named(std::string_view name) {
   return user_for(gate_.writer_named(name));
 }
 
-command::User Api::user_for(const auth::Identity& identity) const {
-  const std::uint32_t level = node_.is_open() ? node_.member().level() : command::kFirstLevel;
-  // takes_limits() has refused a limited user below that level, and the level never falls.
-  if (!command::requests_name_users(level) && !identity.is_limited()) return {};
-  command::User user{identity.name, identity.limits};
-  if (command::requests_carry_time_limits(level)) {
-    user.time_limit = std::chrono::ceil<std::chrono::milliseconds>(identity.time_limit);
-  }
-  return user;
-}
-
 std::string Api::describe(const net::Request& request) {
   const auth::Identity* identity = CheckedHeaders::identity_of(request);
   Bytes text = "an unnamed client";
@@ -213,22 +207,12 @@ bool Api::only_reads(const net::Request& request) {
           (identity->is_limited() && !sqlite::UserLimits(identity->limits).allows_writes()));
 }
 
-Status Api::takes_limits(const auth::Identity* identity) const {
-  if (identity == nullptr || !identity->is_limited()) return {};
-  if (!node_.is_open()) return {Code::kUnavailable, "store not open"};
-  const Status status = requests::has_level(node_.member(), command::kFourthLevel);
-  return status.code() == Code::kUnavailable ? status.with_context("the user is limited") : status;
-}
-
 void Api::may_query(const net::Request& request,
                     std::function<void(const Result<net::Request>&)> then) {
   may(request, auth::or_limited({auth::Permission::kQuery}),
-      [this, request, fields = request.headers->keep(),
+      [request, fields = request.headers->keep(),
        then = std::move(then)](const auth::Decision& decision) {
         if (!decision.is_allowed()) return then(invalid("unauthorized"));
-        if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
-          return then(takes);
-        }
         const CheckedHeaders headers(*fields, decision.identity);
         net::Request checked = request;
         checked.headers = &headers;
@@ -318,10 +302,7 @@ void Api::decided(const Route& route, const auth::Decision& decision, net::Reque
         "the request has no Content-Length, so its body was not read and nothing has changed. "
         "If it has no body, send Content-Length: 0, as curl does with -d ''"));
   }
-  if (const Status takes = takes_limits(decision.identity.get()); !takes.ok()) {
-    return reply->send(retry_later(takes.text()));
-  }
-  // A follower must refuse, too, because an earlier release as leader would ignore the parameter.
+  // A follower must refuse, too, because the previous release as leader would ignore the parameter.
   if (node_.is_open()) {
     const Status level = requests::has_level_for(node_.member(), flags_of(request.parameters));
     if (!level.ok()) return reply->send(retry_later(level.text()));

@@ -74,10 +74,6 @@ class Api final : public net::Handler, private LocalNode::Users {
   // here.
   std::optional<net::Response> find_route(net::Request& request, const Route*& route) const;
 
-  // What a request carries of its sender, at the cluster's level.
-  [[nodiscard]] command::User user_for(const auth::Identity& identity) const;
-  // Why requests of this identity, which may be null, cannot run yet; ok if they can.
-  [[nodiscard]] Status takes_limits(const auth::Identity* identity) const;
   // Continues handle() when the permissions have been checked.
   void decided(const Route& route, const auth::Decision& decision, net::Request&& request,
                std::shared_ptr<net::Reply> reply);

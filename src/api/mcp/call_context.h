@@ -12,10 +12,6 @@ struct CallContext {
   Rights rights = {};
   bool has_history = true;
   bool has_key = false;
-  // Below cluster level 5, a retry gets the index of its own entry, which has changed nothing.
-  bool retry_names_original = true;
-  // Below level 6, history cannot tell the writes of tools from the other ones of their user.
-  bool marks_tool_requests = true;
 };
 
 }  // namespace rqlite::mcp

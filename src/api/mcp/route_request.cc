@@ -84,17 +84,9 @@ Status add_to_url(RouteRequest& request, std::string_view name, const std::strin
 }
 
 // Other clients write between the caller's writes, and a range must not take theirs by accident.
-Status select_own_writes(RouteRequest& request, const CallContext& context) {
-  if (!context.marks_tool_requests) {
-    return invalid(
-        "until all members are upgraded and run without -cluster-level-max, a range cannot tell "
-        "your "
-        "writes from others of your user. "
-        "Undo the writes one by one, the newest first, or give user to take all of that user");
-  }
+void select_own_writes(RouteRequest& request, const CallContext& context) {
   request.query +=
       fmt::format("{}user={}&mcp", request.query.empty() ? "" : "&", percent_encode(context.user));
-  return {};
 }
 
 }  // namespace
@@ -123,7 +115,7 @@ Result<RouteRequest> route_request(const Tool& tool, JsonView arguments,
     }
     const bool is_range = text_of(arguments["write"]).find('-') != std::string::npos;
     if (is_range && !is_given(arguments["user"])) {
-      RETURN_IF_ERROR(select_own_writes(request, context));
+      select_own_writes(request, context);
     }
   }
   return request;

@@ -204,12 +204,9 @@ ToolResult failed_call(const Tool& tool, const RouteResponse& response, std::str
   return result;
 }
 
-std::string stored_text(std::string_view name, const RouteResponse& response,
-                        const CallContext& context) {
+std::string stored_text(std::string_view name, const RouteResponse& response) {
   if (!response.is_replayed()) return fmt::format("Stored as write {}", name);
-  return context.retry_names_original
-             ? fmt::format("Stored as write {} by an earlier call with this key", name)
-             : "Stored by an earlier call with this key. History has its name.";
+  return fmt::format("Stored as write {} by an earlier call with this key", name);
 }
 
 ToolResult schema_result(const Tool& tool, const RouteResponse& response, JsonView body,
@@ -237,7 +234,7 @@ ToolResult result_of(const Tool& tool, const RouteResponse& response, const Call
   const std::string error = first_error(response, body);
   ToolResult result;
   if (const std::string name = stored_name(tool, response, body); !name.empty()) {
-    result.text = stored_text(name, response, context);
+    result.text = stored_text(name, response);
     // An error that only some members may have, as in a read of `dbstat`, undoes nothing.
     if (!error.empty()) add_line(result.text, "Do not repeat it, despite: " + short_error(error));
     if (has_lost_session(body)) {

@@ -34,9 +34,6 @@ void add_spool_metrics(MetricsText& text, const queue::Report& report) {
   text.gauge("rqlite_queue_dead_letters_full",
              "1 while the dead letters are full, so that failing requests get status 503.",
              std::uint64_t{report.are_dead_letters_full});
-  // Alerts and dashboards of release 0.4.0 read it.
-  text.counter("rqlite_queue_dropped_dead_letters_total",
-               "Always 0: the node drops no dead letter.", std::uint64_t{0});
 }
 
 }  // namespace

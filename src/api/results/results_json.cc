@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "api/results/column_format.h"
-#include "storage/command/level_hint.h"
+#include "storage/command/error_hint.h"
 #include "storage/command/result.h"
 
 namespace rqlite::results {
@@ -51,7 +51,7 @@ void ResultsJson::begin_result() {
 }
 
 void ResultsJson::append_error(const std::string& stored_error, sqlite::ErrorCodes codes) {
-  const std::string error = command::with_level_hint(stored_error);
+  const std::string error = command::with_hint(stored_error);
   if (json_.back() != '{') json_ += ',';
   if (format_.errors != ErrorForm::kObject) {
     json_ += "\"error\":";

@@ -10,7 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
-#include "storage/command/level.h"
+#include "storage/command/release.h"
 #include "storage/replica/members/cluster_member.h"
 #include "storage/replica/members/identity.h"
 
@@ -31,12 +31,13 @@ std::vector<std::string> names_of(const std::map<raft::RaftId, snapshot::Member>
 // The highest level that both this node and the sender of a response support.
 std::uint32_t common_level(const net::HeaderFields& headers) {
   const auto level = to_number(net::find_field(headers, kLevelHeader).value_or(""));
-  return static_cast<std::uint32_t>(
-      std::clamp<std::uint64_t>(level.value_or(0), command::kFirstLevel, command::kLevelMax));
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(level.value_or(0), command::kLevelMax));
 }
 
 FoundingRound::Reply reply_of(const FoundingRequest& request, const Bytes& body,
                               std::uint32_t level_max) {
+  if (const Status fits = command::check_is_previous_or_later(level_max); !fits.ok())
+    return {{}, {}, fits.text()};
   FoundingRound::Reply reply;
   if (request.kind == FoundingRequest::Kind::kView) {
     reply.view = decode_founder_view(body);
@@ -121,6 +122,7 @@ Result<FoundingVote::Answer> Founder::vote(const FoundingRequest& request,
                                            const std::string& own_cluster, FoundingVote& vote) {
   switch (request.kind) {
     case FoundingRequest::Kind::kPrepare:
+      RETURN_IF_ERROR(command::check_is_previous_or_later(request.attempt.level));
       return vote.prepare(request.attempt, request.ballot, own_cluster,
                           options_.wants_vote && options_.expect > 0);
     case FoundingRequest::Kind::kAccept:

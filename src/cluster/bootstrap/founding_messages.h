@@ -14,7 +14,7 @@ namespace rqlite::bootstrap {
 // Messages between nodes that have no cluster yet: POST on the inter-node port, with the login of a
 // node that may join. Encoded as in peer_protocol.h.
 inline constexpr std::string_view kFoundingPath = "/peer/2/founding";  // FoundingRequest
-// Of a response: FounderView::level_max. Earlier releases would refuse it as a field of the view.
+// Of a response: FounderView::level_max. Release 0.8.0 would refuse it as a field of the view.
 inline constexpr std::string_view kLevelHeader = "X-Rqlite-Level";
 
 // How a node describes itself to nodes that look for founders.
@@ -27,7 +27,7 @@ struct FounderView {
   Ballot promised;                     // by its vote
   std::optional<Attempt> attempt;      // that it is bound to, while it has no cluster
   std::vector<std::string> addresses;  // of nodes that it knows or expects
-  // It wants the new cluster to begin with a backup. Earlier releases cannot read such a view.
+  // It wants the new cluster to begin with a backup.
   bool awaits_backup = false;
   std::uint32_t level_max = command::kFirstLevel;  // at which it can bootstrap; not encoded
 };

@@ -38,10 +38,9 @@ struct Attempt {
   Ballot birth;
   // By the random id of the data directory, so a node whose directory was emptied is another party.
   std::map<raft::RaftId, Party> parties;
-  // As ReplicatedState::awaits_backup. Earlier releases cannot read such an attempt, so they take
-  // no part in it.
+  // As ReplicatedState::awaits_backup.
   bool awaits_backup = false;
-  // The cluster level to begin with. Releases up to 0.4.0 can read only attempts of the first.
+  // The cluster level to begin with. Releases up to 0.4.0 have stored none.
   std::uint32_t level = command::kFirstLevel;
   // That of the node that has begun the attempt. Only from level 9 on.
   TimeZone time_zone = {};

@@ -9,14 +9,12 @@
 namespace rqlite::forwarding {
 namespace {
 
-std::unique_ptr<replica::WriteCallback> results_to(std::shared_ptr<net::Reply> reply,
-                                                   bool marks_local_errors = false) {
-  return replica::on_outcome(
-      [reply = std::move(reply), marks_local_errors](Result<replica::Applied> outcome) {
-        if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
-        reply->send(peer::content(encode(
-            peer::BatchResults{outcome->index, std::move(outcome->results)}, marks_local_errors)));
-      });
+std::unique_ptr<replica::WriteCallback> results_to(std::shared_ptr<net::Reply> reply) {
+  return replica::on_outcome([reply = std::move(reply)](Result<replica::Applied> outcome) {
+    if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
+    reply->send(
+        peer::content(encode(peer::BatchResults{outcome->index, std::move(outcome->results)})));
+  });
 }
 
 void write_batch(replica::Store& store, CountByKind& received, net::Request request,
@@ -39,8 +37,7 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   if (!command::is_batch(request.body))
     return reply->send(peer::bad_request("the batch cannot be read"));
   const auto former = peer::number_of(request, "former");
-  if (former && (!command::accepts_former_members(store.member().level()) ||
-                 !store.view().was_member(raft::RaftId(*former)))) {
+  if (former && !store.view().was_member(raft::RaftId(*former))) {
     return reply->send(
         peer::failure({Code::kUnavailable, "the leader knows no such former member"}));
   }
@@ -48,7 +45,7 @@ void write_batch(replica::Store& store, CountByKind& received, net::Request requ
   store.database().write(
       std::move(request.body),
       {.member = former.value_or(from->value()), .epoch = *epoch, .first = *first},
-      results_to(std::move(reply), peer::number_of(request, "local_errors") == 1u));
+      results_to(std::move(reply)));
 }
 
 void confirm_applied(replica::Store& store, net::Request request,

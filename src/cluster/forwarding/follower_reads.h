@@ -20,8 +20,8 @@ namespace rqlite::forwarding {
 // meanwhile, so these share the next question.
 //
 // Failure: nothing is retried, because the leader can still answer the reads. So that later reads
-// do not wait in vain, is_available() is then false: for kPause if the leader gave no index, as one
-// of an earlier release does, and otherwise until this node has applied the index.
+// do not wait in vain, is_available() is then false: for kPause if the leader gave no index, and
+// otherwise until this node has applied the index.
 //
 // Thread-safe. Calls nothing with its lock held.
 class FollowerReads {

@@ -39,7 +39,6 @@ class LeaderBatchSink final : public replica::BatchSink {
   LeaderBatchSink(Log& log, net::Client& client) : log_(log), client_(client) {}
 
   raft::RaftId raft_id() override { return log_.raft_id(); }
-  std::uint32_t cluster_level() override { return log_.cluster_level(); }
   // This node applies the same entries as the leader.
   replica::WriterLoad writer_load(TimePoint now) override { return log_.writer_load(now); }
   void write(Bytes batch, const command::StreamPlace& place,

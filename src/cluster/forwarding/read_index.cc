@@ -12,7 +12,7 @@
 namespace rqlite::forwarding {
 namespace {
 
-// GET, of a leader: BatchResults without results. Earlier releases respond with status 404.
+// GET, of a leader: BatchResults without results.
 constexpr std::string_view kReadIndexPath = "/peer/2/read-index";
 constexpr std::size_t kIndexAnswerBytesMax = 4 << 10;
 

@@ -96,6 +96,8 @@ Joiner::Result Joiner::join_once(const std::vector<std::string>& addresses) {
 }
 
 Joiner::Result Joiner::ask(const std::string& address) {
+  if (const Status fits = options_.check_node(address); !fits.ok())
+    return {Result::Kind::kFailed, address, fits.text()};
   std::string at = address;
   bool asks_again = false;
   for (int requests = 1; !options_.stop_is_wanted(); requests++) {
@@ -146,8 +148,6 @@ Joiner::Result Joiner::ask(const std::string& address) {
           return {Result::Kind::kFailed, address, "another cluster says: " + text};
         }
         return {Result::Kind::kRemoved, address, text};
-      case 404:
-        return {Result::Kind::kFailed, address, peer::kOtherRelease};
       case 401:
         return {Result::Kind::kFailed, address,
                 text + (options_.is_named ? "" : " (did you forget to set -join-as?)")};

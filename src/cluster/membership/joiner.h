@@ -45,6 +45,10 @@ class Joiner {
     // Called with the cluster id of each node that answers, and whether it lets this node in.
     std::function<void(const std::string& cluster_id, bool lets_in)> heard_of =
         [](const std::string&, bool) {};
+    // Called before the node at an address is asked. An error ends that attempt.
+    std::function<Status(const std::string& address)> check_node = [](const std::string&) {
+      return Status();
+    };
   };
   // Makes the request, anew for each attempt because it may change.
   using MakeRequest = std::function<peer::JoinRequest()>;

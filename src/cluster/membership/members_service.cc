@@ -91,10 +91,17 @@ void MembersService::raise_level() {
   const command::Release own = membership_log_.release();
   const std::uint32_t next = own.level + 1;
   // Nodes that bootstrap together agree on a level, but not on a secret.
-  const bool lacks_secret = command::has_cluster_secret(own.level) && !membership_log_.has_secret();
+  const bool lacks_secret = !membership_log_.has_secret();
   if ((next > own.level_max && !lacks_secret) || asks_for_levels_) return;
   if (clock_.now() < levels_asked_at_ + kAskForLevelsEvery) return;
   levels_asked_at_ = clock_.now();
+  if (own.level < command::kLevelServed) {
+    // No member that takes part supports less.
+    for (std::uint32_t level = next; level <= command::kLevelServed; level++) {
+      membership_log_.raise_level(level);
+    }
+    return;
+  }
   if (lacks_secret) return membership_log_.raise_level(own.level);
   auto levels = std::make_shared<JoinProbe>(peer::JoinRequest());
   const replica::Membership membership = membership_log_.membership();

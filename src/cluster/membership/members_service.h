@@ -77,7 +77,8 @@ class MembersService {
   // Updates this node's ID and address in the membership if it is the only voter: no other node
   // could do that. In any other cluster it joins again, and the voters check whether they reach it.
   Status make_itself_known();
-  // Raises the cluster's level by one if all members support it. Asks them at intervals.
+  // Raises the cluster's level by one if all members support it. Asks them at intervals. Up to
+  // command::kLevelServed, it need not ask.
   void raise_level();
   void raise_if_all_support_it(JoinProbe& levels, std::uint32_t level);
   void promote(const replica::Membership& membership);

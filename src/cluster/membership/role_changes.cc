@@ -5,7 +5,6 @@
 
 #include "common/base/log.h"
 #include "storage/command/level.h"
-#include "storage/command/level_hint.h"
 
 namespace rqlite::membership {
 
@@ -38,13 +37,8 @@ std::optional<Status> RoleChanges::attempt(Waiting& change) {
     (change.votes ? counters_.ignored_promotes : counters_.ignored_demotes)++;
     return Status();
   }
-  if (votes && !change.votes) {
-    if (membership.voters() == 1) return invalid("need at least one voter in configuration");
-    if (!command::can_demote(log_.release().level)) {
-      return invalid("demoting a voter needs cluster level 7. " +
-                     std::string(command::kWhenLevelRises));
-    }
-  }
+  if (votes && !change.votes && membership.voters() == 1)
+    return invalid("need at least one voter in configuration");
   if (change.barrier == raft::Index()) {
     RETURN_IF_ERROR(changer_.make_known());
     change.barrier = log_.raft_status().commit;

@@ -231,7 +231,7 @@ std::optional<Bytes> decode_part(Bytes part) {
   return part;
 }
 
-Bytes encode(const BatchResults& results, bool marks_local_errors) {
+Bytes encode(const BatchResults& results) {
   Bytes bytes;
   protozero::pbf_writer writer(bytes);
   writer.add_uint64(1, results.index.value());
@@ -242,7 +242,7 @@ Bytes encode(const BatchResults& results, bool marks_local_errors) {
       writer.add_packed_double(4, times.begin(), times.end());
     }
     if (each.index != 0) writer.add_uint64(6, each.index);
-    for (std::size_t i = 0; marks_local_errors && i < each.statements.size(); i++) {
+    for (std::size_t i = 0; i < each.statements.size(); i++) {
       if (each.statements[i].is_local) writer.add_uint64(5, i);
     }
   }

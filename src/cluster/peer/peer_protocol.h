@@ -26,14 +26,14 @@ inline constexpr std::string_view kProtocol = "/peer/2/";
 
 // The sender's pass, in every request except from nodes without a cluster: the cluster's id and,
 // after a space, its secret. Members of another cluster refuse the request. The id alone opens
-// nothing, because any node that asks gets it, and backups name it. Only members of the first
-// cluster level have no secret.
+// nothing, because any node that asks gets it, and backups name it. A cluster gets its secret
+// from its first leader.
 inline constexpr std::string_view kClusterHeader = "Rqlite-Cluster";
 std::string make_pass(const std::string& cluster_id, const std::string& secret);
 // The parts of a pass.
 std::string_view cluster_in(std::string_view pass);
 std::string_view secret_in(std::string_view pass);
-// The -database of a node that joins or bootstraps. Earlier releases send none.
+// The -database of a node that joins or bootstraps.
 inline constexpr std::string_view kDatabaseHeader = "Rqlite-Database";
 inline constexpr const char* kDefaultDatabase = "default";
 // Sender and receiver, as Raft ids in hexadecimal.
@@ -41,11 +41,6 @@ inline constexpr std::string_view kFromHeader = "Rqlite-From";
 inline constexpr std::string_view kToHeader = "Rqlite-To";
 // The command::Release of a stream's sender.
 inline constexpr std::string_view kReleaseHeader = "Rqlite-Release";
-// The first released version used another protocol, at these paths. This is the answer to it.
-inline constexpr std::string_view kFirstProtocol = "/peer/1/";
-inline constexpr const char* kOtherRelease =
-    "the node runs a release that cannot share a cluster with this one: stop all nodes, then start "
-    "all of them with the same release";
 // The address of a stream's sender.
 inline constexpr std::string_view kAddressHeader = "Rqlite-Address";
 
@@ -62,7 +57,7 @@ inline constexpr std::size_t kFrameBytesMax = 320 << 20;
 inline constexpr std::string_view kIdentityPath = "/peer/2/identity";  // GET: NodeIdentity
 inline constexpr std::string_view kJoinPath = "/peer/2/join";          // POST JoinRequest
 inline constexpr std::string_view kMetaPath = "/peer/2/meta";          // GET: NodeMeta
-// GET: SnapshotOffer. With "incoming=1" in the query, of a member that can take kIncoming.
+// GET: SnapshotOffer. Release 0.8.0 offers none during a load without "incoming=1" in the query.
 inline constexpr std::string_view kSnapshotPath = "/peer/2/snapshot";
 inline constexpr std::string_view kPartPath = "/peer/2/snapshot/part";  // GET: SnapshotPart
 // POST, with the reason if it did not arrive
@@ -111,11 +106,8 @@ struct NodeMeta {
   std::string version;
   raft::Index commit;
   std::uint32_t level = command::kLevelMax;  // the highest cluster level that it supports
-  // It has the backup that the cluster awaits. Only members of such a cluster say so, because
-  // earlier releases cannot read it.
-  bool has_backup = false;
-  bool is_suspect =
-      false;  // see replica::Damage; earlier releases take such a node for unreachable
+  bool has_backup = false;                   // it has the backup that the cluster awaits
+  bool is_suspect = false;                   // see replica::Damage
 };
 Bytes encode(const NodeMeta& meta);
 std::optional<NodeMeta> decode_node_meta(BytesView bytes);
@@ -145,14 +137,13 @@ std::optional<Bytes> decode_part(Bytes part);
 
 // The results of a batch of queued requests. In the encoding, fields 3 and 4 belong to the result
 // before them: how its key was used, if it was not executed, and how long its statements took, if
-// that was requested. So does field 6, its own index, which only members at level 5 can read.
+// that was requested. So do field 6, its own index, and field 5, which names each statement whose
+// error only this node had. Release 0.8.0 sends that only with "local_errors=1" in the query.
 struct BatchResults {
   raft::Index index;
   std::vector<command::RequestResult> results;
 };
-// With `marks_local_errors`, field 5 names each statement whose error only this node had. Nodes of
-// earlier releases cannot read that field, and do not ask for it.
-Bytes encode(const BatchResults& results, bool marks_local_errors = false);
+Bytes encode(const BatchResults& results);
 std::optional<BatchResults> decode_batch_results(BytesView bytes);
 
 // A failure between nodes is an HTTP status, with the code in this header and the text as body.

@@ -25,7 +25,7 @@
 namespace rqlite::peer {
 
 // The node ID by which a stream's sender knows the receiver, as a hash, because any text may be a
-// node ID. Members of earlier releases send none.
+// node ID. A sender that does not know it yet sends none.
 inline constexpr std::string_view kToNameHeader = "Rqlite-To-Name";
 std::string hash_of_name(std::string_view node_id);
 

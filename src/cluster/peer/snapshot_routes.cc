@@ -13,8 +13,7 @@ void offer_snapshot(SnapshotSource& source, net::Request request,
                     std::shared_ptr<net::Reply> reply) {
   const auto from = sender_of(request);
   if (!from) return reply->send(bad_request("the request names no sender"));
-  const bool takes_incoming = number_of(request, "incoming") == 1;
-  source.offer(*from, takes_incoming, [reply](Result<SnapshotOffer> offer) {
+  source.offer(*from, [reply](Result<SnapshotOffer> offer) {
     reply->send(offer.ok() ? content(encode(*offer)) : failure(offer.error()));
   });
 }

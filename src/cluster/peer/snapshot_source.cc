@@ -31,7 +31,7 @@ void SnapshotSource::announced(raft::RaftId to, bool sent) {
   transfer.used = clock_.now();
 }
 
-void SnapshotSource::offer(raft::RaftId to, bool takes_incoming, OnOffer then) {
+void SnapshotSource::offer(raft::RaftId to, OnOffer then) {
   // A snapshot that another member is fetching may serve this one too.
   std::shared_ptr<Files> shared;
   bool closed = false;
@@ -42,19 +42,16 @@ void SnapshotSource::offer(raft::RaftId to, bool takes_incoming, OnOffer then) {
     for (const auto& [other, transfer] : transfers_) {
       if (!transfer.content) continue;
       const snapshot::SnapshotRecord& record = transfer.content->main->record();
-      if (raft::decode_members(record.conf_state).contains(to) &&
-          (takes_incoming || !record.state.incoming)) {
-        shared = transfer.content;
-      }
+      if (raft::decode_members(record.conf_state).contains(to)) shared = transfer.content;
     }
   }
   if (closed) return then(gone());
   if (content_.is_damaged()) return refuse(to, damaged(), then);
   if (shared) return offer_content(to, std::move(shared), then);
-  content_.freeze(options_.patience, [this, to, takes_incoming, then = std::move(then)](
+  content_.freeze(options_.patience, [this, to, then = std::move(then)](
                                          Result<std::unique_ptr<snapshot::FrozenMain>> main) {
     if (!main.ok()) return refuse(to, main.error(), then);
-    frozen(to, takes_incoming, std::move(*main), then);
+    frozen(to, std::move(*main), then);
   });
 }
 
@@ -69,14 +66,9 @@ void SnapshotSource::refuse(raft::RaftId to, const Status& why, const OnOffer& t
   then(why);
 }
 
-void SnapshotSource::frozen(raft::RaftId to, bool takes_incoming,
-                            std::unique_ptr<snapshot::FrozenMain> main, const OnOffer& then) {
+void SnapshotSource::frozen(raft::RaftId to, std::unique_ptr<snapshot::FrozenMain> main,
+                            const OnOffer& then) {
   const snapshot::SnapshotRecord& record = main->record();
-  // What is loaded so far is not in the main file. A member of an earlier release waits until the
-  // load replaces that file, or is given up.
-  if (record.state.incoming && !takes_incoming) {
-    return refuse(to, {Code::kUnavailable, "a database is being loaded"}, then);
-  }
   auto content = std::make_shared<Files>();
   if (record.state.journal.sequence != 0) {
     Result<std::unique_ptr<File>> journal = content_.open_journal(record.state.journal);

@@ -62,10 +62,9 @@ class SnapshotSource {
 
   // The message that announces a snapshot to `to` was sent, or not.
   void announced(raft::RaftId to, bool sent) EXCLUDES(mutex_);
-  // Offers `to` the current snapshot, which may be newer than the announced one. `takes_incoming`:
-  // the member can receive SnapshotFile::kIncoming.
+  // Offers `to` the current snapshot, which may be newer than the announced one.
   using OnOffer = std::function<void(Result<SnapshotOffer>)>;
-  void offer(raft::RaftId to, bool takes_incoming, OnOffer then) EXCLUDES(mutex_);
+  void offer(raft::RaftId to, OnOffer then) EXCLUDES(mutex_);
   // Reads kPartBytes of a file from `offset` on, fewer at its end, and encodes them: encode_part().
   using OnPart = std::function<void(Result<Bytes>)>;
   void part(std::uint64_t id, SnapshotFile file, std::uint64_t offset, bool packed, OnPart then)
@@ -97,8 +96,8 @@ class SnapshotSource {
     bool waits = false;              // for this node to prepare the offer
     std::shared_ptr<Files> content;  // null until it is offered
   };
-  void frozen(raft::RaftId to, bool takes_incoming, std::unique_ptr<snapshot::FrozenMain> main,
-              const OnOffer& then) EXCLUDES(mutex_);
+  void frozen(raft::RaftId to, std::unique_ptr<snapshot::FrozenMain> main, const OnOffer& then)
+      EXCLUDES(mutex_);
   void offer_content(raft::RaftId to, std::shared_ptr<Files> content, const OnOffer& then)
       EXCLUDES(mutex_);
   void refuse(raft::RaftId to, const Status& why, const OnOffer& then) EXCLUDES(mutex_);

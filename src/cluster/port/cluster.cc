@@ -194,9 +194,10 @@ void Cluster::hold_back_writes(std::string why) {
 }
 
 Status Cluster::takes_writes() {
-  // A suspect would tell its queue's clients the wrong results.
-  if (replica::Store* store = store_; store != nullptr && store->member().is_suspect()) {
-    return store->member().has_data();
+  if (replica::Store* store = store_) {
+    // A suspect would tell its queue's clients the wrong results.
+    if (store->member().is_suspect()) return store->member().has_data();
+    RETURN_IF_ERROR(store->view().has_served_level());
   }
   if (!refuses_writes_) return {};
   // That reason says more.
@@ -266,9 +267,8 @@ void Cluster::accept_stream(const net::Request& request, const std::shared_ptr<n
       command::release_of(text_of(peer::kReleaseHeader));
   if (!release)
     return reply->send(peer::bad_request("a stream says which release its sender runs"));
-  if (const Status status = command::check_release(*release, this->release()); !status.ok()) {
-    return reply->send(peer::bad_request(status.text()));
-  }
+  if (const Status fits = meet_release(*from, text_of(peer::kAddressHeader), *release); !fits.ok())
+    return reply->send(peer::bad_request(fits.text()));
   if (const Status met = meet(*from, text_of(peer::kStartsHeader)); !met.ok()) {
     return reply->send(peer::bad_request(met.text()));
   }
@@ -296,6 +296,18 @@ void Cluster::note_contact(peer::SnapshotFetch::Contact contact) {
   contacts_[contact.id] = std::move(contact);
 }
 
+Status Cluster::meet_release(raft::RaftId member, const std::string& address,
+                             const command::Release& theirs) {
+  Status status = command::check_release(theirs, release());
+  MutexLock lock(mutex_);
+  if (status.ok()) {
+    release_refusals_.erase(member);
+  } else if (std::exchange(release_refusals_[member], status.text()) != status.text()) {
+    warn("cluster", "this node refuses the messages of the node at {}: {}", address, status.text());
+  }
+  return status;
+}
+
 Status Cluster::meet(raft::RaftId member, std::string_view starts) {
   const replica::Store::Report report = store_.load()->report();
   const replica::Membership::Entry* entry = only_voter(report.cluster.membership, member);
@@ -316,6 +328,12 @@ Status Cluster::save_meeting(raft::RaftId member) {
   // The starts of other members are not checked, so the next look may save them.
   const replica::Membership members = store.member().membership();
   return only_voter(members, member) == nullptr ? Status() : status;
+}
+
+std::string Cluster::why_no_leader() {
+  MutexLock lock(mutex_);
+  if (!voter_refusal_.empty() || release_refusals_.empty()) return voter_refusal_;
+  return release_refusals_.begin()->second;
 }
 
 std::string Cluster::voter_refusal() {

@@ -135,8 +135,8 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] forwarding::LeaderBatchSink& batch_sink() { return *batch_sink_; }
   // Must begin before open().
   [[nodiscard]] peer::Starts& starts() { return starts_; }
-  // Why this node refuses the messages of the only voter; empty: it does not.
-  [[nodiscard]] std::string voter_refusal() EXCLUDES(mutex_);
+  // Why this node refuses the messages of a member that might lead; empty: it does not.
+  [[nodiscard]] std::string why_no_leader() EXCLUDES(mutex_);
   // For status.
   struct Report {
     net::Server::Report port;
@@ -192,6 +192,11 @@ class Cluster final : private peer::RaftTransport::Listener,
   [[nodiscard]] Status check_cluster(const net::Request& request) EXCLUDES(mutex_);
   // Called when a member opens a stream, which names its address and its cluster.
   void note_contact(peer::SnapshotFetch::Contact contact) EXCLUDES(mutex_);
+  // Checks the release of a member that opens a stream.
+  Status meet_release(raft::RaftId member, const std::string& address,
+                      const command::Release& theirs) EXCLUDES(mutex_);
+  // Why this node refuses the messages of the only voter; empty: it does not.
+  [[nodiscard]] std::string voter_refusal() EXCLUDES(mutex_);
   // Checks the starts of a member that opens a stream.
   Status meet(raft::RaftId member, std::string_view starts) EXCLUDES(mutex_);
   // Makes durable what meet() has noted. Blocks. An error means that the member's entries must not
@@ -248,6 +253,8 @@ class Cluster final : private peer::RaftTransport::Listener,
   std::string expected_cluster_ GUARDED_BY(mutex_);
   std::string claimed_by_ GUARDED_BY(mutex_);
   std::string voter_refusal_ GUARDED_BY(mutex_);
+  // Why the last stream of a member was refused for its release.
+  std::map<raft::RaftId, std::string> release_refusals_ GUARDED_BY(mutex_);
   std::string why_no_writes_ GUARDED_BY(mutex_);
   std::string why_no_writes_yet_ GUARDED_BY(mutex_);
 };

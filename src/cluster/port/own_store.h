@@ -40,7 +40,6 @@ class OwnStore final : public membership::MembershipLog,
         delays_later_release_(std::move(delays_later_release)) {}
 
   raft::RaftId raft_id() override { return store_.member().raft_id(); }
-  std::uint32_t cluster_level() override { return store_.member().level(); }
   replica::WriterLoad writer_load(TimePoint now) override { return store_.writer_load(now); }
   std::string pass() override { return pass_.text(); }
   std::optional<replica::Leader> leader() override { return store_.member().leader(); }

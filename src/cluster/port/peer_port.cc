@@ -49,13 +49,12 @@ std::optional<net::Response> PeerPort::find_route(const net::Request& head, cons
   route = early_.find(head.path);
   if (route == nullptr && is_serving) route = late_.find(head.path);
   if (route == nullptr) {
-    // To other nodes, 404 means that this one runs an earlier release.
+    // To other nodes, 404 means that this one runs a release without the route.
     if (!is_serving && head.path.starts_with(peer::kProtocol)) {
       return peer::failure({Code::kUnavailable, "store not open"});
     }
     counters_.unknown_routes++;
-    if (!head.path.starts_with(peer::kFirstProtocol)) return net::Response::bare(404);
-    return net::Response::text(409, peer::kOtherRelease);
+    return net::Response::bare(404);
   }
   if (head.method != route->method) return net::Response::bare(405);
   if (route->access == peer::Routes::Access::kAnyNode) return std::nullopt;

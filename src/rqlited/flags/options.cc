@@ -341,8 +341,11 @@ void validate(const Options& options, Mistakes& mistakes) {
     note(mistakes, "-node-ca-cert and -node-verify-client require -node-cert and -node-key");
   }
   validate_intentions(options, mistakes);
-  if (options.held(command::kFourthLevel) < command::kFourthLevel) {
-    note(mistakes, "-cluster-level-max must be 0, or at least 4");
+  if (options.held(command::kLevelServed) < command::kLevelServed) {
+    note(mistakes,
+         fmt::format("-cluster-level-max must be 0, or at least {}: a cluster can go back only to "
+                     "release {}",
+                     command::kLevelServed, command::kPreviousRelease));
   }
   if (options.join_attempts < 1) note(mistakes, "-join-attempts must be greater than 0");
   if (options.join_interval < Options::Duration::zero()) {

@@ -10,6 +10,7 @@
 #include "cluster/discovery/config.h"
 #include "cluster/membership/joiner.h"
 #include "cluster/peer/peer_protocol.h"
+#include "cluster/peer/release_check.h"
 #include "cluster/port/cluster.h"
 #include "common/base/advice.h"
 #include "common/base/file_system.h"
@@ -186,6 +187,11 @@ membership::Joiner Clustering::joiner(membership::Joiner::Options joining) {
   joining.stop_is_wanted = deps_.stop_is_wanted;
   joining.heard_of = [this](const std::string& id, bool lets_in) {
     deps_.cluster.expect_cluster(id, lets_in);
+  };
+  // An older leader would add a new node, which then refuses its messages.
+  joining.check_node = [this](const std::string& address) {
+    if (!deps_.store.member().waits()) return Status();
+    return peer::check_releases_at(deps_.cluster.client(), {address}, deps_.stop_is_wanted);
   };
   return membership::Joiner(deps_.cluster.client(), pause_, std::move(joining), [this] {
     return peer::JoinRequest{deps_.cluster.identity(), deps_.options.raft_adv_addr,

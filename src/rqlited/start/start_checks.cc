@@ -5,9 +5,11 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
+#include "cluster/peer/release_check.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/flags/node_options.h"
@@ -96,6 +98,22 @@ Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSyst
                       "with an empty data directory. To try something with a copy, start it with a "
                       "raft/peers.json that names only itself",
                       entry->member.node_id, address)};
+}
+
+Status check_releases_of_members(const Options& options, port::Cluster& cluster, FileSystem& files,
+                                 const std::function<bool()>& stop_is_wanted) {
+  const snapshot::DatabaseFiles paths(options.data_directory);
+  if (level_of_data(files, paths).value_or(command::kLevelMax) >= command::kLevelServed) return {};
+  const raft::RaftId self = cluster.options().raft_id;
+  const Result<replica::LastMembers> last = replica::read_last_members(files, paths, self);
+  if (!last.ok()) return {};  // the store says why
+  std::vector<std::string> others;
+  for (const auto& [id, entry] : last->membership.entries()) {
+    if (id != self) others.push_back(entry.member.raft_address);
+  }
+  const Status status = peer::check_releases_at(cluster.client(), others, stop_is_wanted);
+  if (status.ok()) return {};
+  return invalid(status.text() + ". This node is unchanged, so its old release can start again");
 }
 
 std::optional<std::uint32_t> level_of_data(FileSystem& files,

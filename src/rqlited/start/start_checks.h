@@ -31,6 +31,12 @@ std::string wait_for_claim(const Options& options, port::Cluster& cluster, const
 Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSystem& files,
                         const std::function<bool()>& stop_is_wanted);
 
+// Call this before a node with data opens its store. If that data is from an older release than the
+// previous one, this fails while another member still runs such a release. The node has then
+// changed nothing, so it can go back.
+Status check_releases_of_members(const Options& options, port::Cluster& cluster, FileSystem& files,
+                                 const std::function<bool()>& stop_is_wanted);
+
 // The cluster level of the last snapshot. Nullopt: the node has no cluster, or the store will say
 // why the snapshot cannot be read.
 std::optional<std::uint32_t> level_of_data(FileSystem& files, const snapshot::DatabaseFiles& paths);

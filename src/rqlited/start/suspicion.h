@@ -35,7 +35,7 @@ struct Evidence {
   return answer && answer->ok() && !(*answer)->is_suspect;
 }
 
-// A leader of release 0.7.0 cannot compare, and a member that catches up may miss a part.
+// A member that catches up may miss a part.
 inline constexpr int kFailedComparisonsMax = 3;
 
 // What a suspect knows while it waits.

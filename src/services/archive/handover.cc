@@ -115,7 +115,7 @@ Result<Handover::Entries> Handover::list() {
     has_missed_ |= each.is_of(names_);
     missed_at_ = std::min(missed_at_, each.missed_at);
   }
-  // Release 0.7.0 removes the marker, but leaves no note.
+  // Whoever has removed the marker, no new cluster will wait for this node.
   if (!marker_.empty() &&
       std::ranges::count(*entries, marker_, &HandoverFolder::Entry::name) == 0) {
     has_missed_ |= has_served_;
@@ -180,7 +180,7 @@ Status Handover::hand_over() {
     return archived;
   }
   if (!has_served_) {
-    // An earlier start may have had writes without a marker, or have met release 0.7.0.
+    // An earlier start may have had writes without a marker.
     const Result<bool> is_fork = has_forked();
     if (!is_fork.ok()) return is_fork.error();
     has_missed_ |= *is_fork;

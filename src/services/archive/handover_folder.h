@@ -37,9 +37,6 @@ struct NodeNames {
 // The number of a marker is never used again, so no request that takes effect late can remove the
 // marker on which a node relies.
 //
-// Release 0.7.0 takes every name but the owner and those with a dot for a marker. It counts a node
-// as alive if "." and its marker up to the last "_" names no object, or one that changes.
-//
 // No step is conditional, but reads and listings must show all finished writes. Both services
 // promise that:
 //   https://docs.aws.amazon.com/AmazonS3/latest/userguide/Welcome.html#ConsistencyModel

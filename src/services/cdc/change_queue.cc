@@ -20,8 +20,6 @@ constexpr std::uint64_t kNewFileBytesMax = 4096;
 constexpr std::uint64_t kRewriteBytes = 1 << 20;
 // What another member gets at once.
 constexpr std::size_t kAnswerBytesMax = 4 << 20;
-// The same for one that takes only whole entries.
-constexpr std::size_t kWholeBytesMax = 64 << 20;
 
 Status damaged(const std::string& path) {
   return {Code::kFailed, path +
@@ -375,7 +373,7 @@ Result<ChangeQueue::Reading> ChangeQueue::read(const Position& sent, raft::Index
   return reading;
 }
 
-Result<MissedChanges> ChangeQueue::missed_after(const Position& sent, bool knows_parts) {
+Result<MissedChanges> ChangeQueue::missed_after(const Position& sent) {
   const QueueState state = this->state();
   MissedChanges missed{sent.index, state.delivered, {}};
   raft::Index to = state.seen;
@@ -384,16 +382,11 @@ Result<MissedChanges> ChangeQueue::missed_after(const Position& sent, bool knows
     to = std::max(gap.after, sent.index);
     break;
   }
-  Result<Reading> reading =
-      read(sent, to, SIZE_MAX, knows_parts ? kAnswerBytesMax : kWholeBytesMax);
+  Result<Reading> reading = read(sent, to, SIZE_MAX, kAnswerBytesMax);
   if (!reading.ok()) return reading.error();
-  std::vector<Change>& changes = reading->changes;
-  if (!knows_parts && !join_parts(changes)) {
-    return Status(Code::kTooLarge, "an entry has too many changes for the release that asks");
-  }
   // Deleted ones were delivered.
   missed.until = std::max(reading->is_full ? marks_.back().place.last : to, sent.index);
-  missed.changes = std::move(changes);
+  missed.changes = std::move(reading->changes);
   return missed;
 }
 

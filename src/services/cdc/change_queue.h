@@ -61,10 +61,8 @@ class ChangeQueue final : public replica::ChangeSink {
   };
   Result<Reading> read(const Position& sent, raft::Index to, std::size_t count, std::size_t bytes);
 
-  // What a member gets that has not captured the changes after `sent`. Like read(). `knows_parts`:
-  // false for earlier releases. These cannot get an entry with very many rows.
-  Result<MissedChanges> missed_after(const Position& sent, bool knows_parts = true)
-      EXCLUDES(mutex_);
+  // What a member gets that has not captured the changes after `sent`. Like read().
+  Result<MissedChanges> missed_after(const Position& sent) EXCLUDES(mutex_);
 
   // Notes that receivers have everything up to `index`. Smaller numbers than before change nothing.
   void deliver(raft::Index index) EXCLUDES(mutex_);

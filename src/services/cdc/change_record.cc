@@ -76,22 +76,6 @@ Position position_after(const Change& last, raft::Index before) {
   return {before, last.index, last.first_row + sqlite::count_rows(last.rows)};
 }
 
-bool join_parts(std::vector<Change>& changes) {
-  std::vector<Change> whole;
-  for (Change& each : changes) {
-    if (!whole.empty() && whole.back().continues) {
-      whole.back().rows += ',' + each.rows;
-      whole.back().continues = each.continues;
-    } else {
-      whole.push_back(std::move(each));
-    }
-  }
-  const bool ends = whole.empty() || !whole.back().continues;
-  if (!ends) whole.pop_back();
-  changes = std::move(whole);
-  return ends || !changes.empty();
-}
-
 bool remove_sent(Change& change, const Position& sent) {
   if (change.index <= sent.index) return false;
   if (change.index != sent.part || change.first_row >= sent.rows) return true;

@@ -35,9 +35,6 @@ bool covers(const Position& sent, const Position& other);
 Position position_after(const Change& last, raft::Index before);
 // Removes the rows that are sent already. False: no others are left.
 bool remove_sent(Change& change, const Position& sent);
-// Joins the parts of each entry. Removes the last entry if its end is missing; false: no other is
-// left.
-bool join_parts(std::vector<Change>& changes);
 
 // Entries whose changes a member has not captured, because another member's snapshot brought their
 // effect: those after `after`, up to `to`.

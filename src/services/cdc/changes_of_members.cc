@@ -20,10 +20,10 @@ void send_missed(Service* service, net::Request request, std::shared_ptr<net::Re
     // As of a member that has captured nothing.
     return reply->send(peer::content(encode(MissedChanges{})));
   }
-  const auto rows = peer::number_of(request, "rows");
   const Position sent{raft::Index(*after),
-                      raft::Index(peer::number_of(request, "part").value_or(0)), rows.value_or(0)};
-  service->ask(sent, rows.has_value(), [reply](const Result<MissedChanges>& missed) {
+                      raft::Index(peer::number_of(request, "part").value_or(0)),
+                      peer::number_of(request, "rows").value_or(0)};
+  service->ask(sent, [reply](const Result<MissedChanges>& missed) {
     reply->send(missed.ok() ? peer::content(encode(*missed)) : peer::failure(missed.error()));
   });
 }

@@ -15,11 +15,9 @@
 
 namespace rqlite::cdc {
 
-// Between nodes. POST: OtherMembers::Progress, as "index" and "settled". Earlier releases do
-// not know the latter.
+// Between nodes. POST: OtherMembers::Progress, as "index" and "settled".
 inline constexpr std::string_view kDeliveredPath = "/peer/2/changes/delivered";
-// GET: MissedChanges after a Position, as "after", "part" and "rows". Earlier releases
-// send only the first, and get only whole entries.
+// GET: MissedChanges after a Position, as "after", "part" and "rows".
 inline constexpr std::string_view kChangesPath = "/peer/2/changes";
 
 // Answers these two. `service` is null on a node that captures nothing. That calls `on_uncaptured`

@@ -88,12 +88,12 @@ void Service::note(const OtherMembers::Progress& progress) {
   pause_.wake();
 }
 
-void Service::ask(const Position& sent, bool knows_parts, Then then) {
+void Service::ask(const Position& sent, Then then) {
   bool is_late = false;
   {
     MutexLock lock(mutex_);
     is_late = stopping_;
-    if (!is_late) questions_.push_back({sent, knows_parts, std::move(then)});
+    if (!is_late) questions_.push_back({sent, std::move(then)});
   }
   if (is_late) return then(Status(Code::kUnavailable, "the node stops"));
   pause_.wake();
@@ -112,7 +112,7 @@ void Service::run() {
       if (std::exchange(voters_changed_, false)) transmitter_->announce_soon();
     }
     for (const Question& each : questions) {
-      each.then(queue_->missed_after(each.sent, each.knows_parts));
+      each.then(queue_->missed_after(each.sent));
     }
     const TimePoint next = transmitter_->run(leads);
     const TimePoint now = clock_.now();

@@ -63,7 +63,7 @@ class Service {
   // The leader asks for the changes after `sent`; see ChangeQueue::missed_after(). Calls `then` on
   // the service's thread.
   using Then = std::function<void(const Result<MissedChanges>&)>;
-  void ask(const Position& sent, bool knows_parts, Then then) EXCLUDES(mutex_);
+  void ask(const Position& sent, Then then) EXCLUDES(mutex_);
 
   struct Report {
     std::string node_id;
@@ -82,7 +82,6 @@ class Service {
  private:
   struct Question {
     Position sent;
-    bool knows_parts;
     Then then;
   };
 

@@ -5,7 +5,7 @@
 
 namespace rqlite::queue {
 
-Bytes encode_batch(const std::vector<Request>& requests, std::uint32_t level, BytesView refusal) {
+Bytes encode_batch(const std::vector<Request>& requests, BytesView refusal) {
   Bytes batch;
   if (!refusal.empty()) {
     for (std::size_t i = 0; i < requests.size(); i++) batch += command::refused_request(refusal);
@@ -18,7 +18,7 @@ Bytes encode_batch(const std::vector<Request>& requests, std::uint32_t level, By
   for (const Request& each : requests) bytes += each.encoded.size() + kTimeBytes;
   batch.reserve(bytes);
   for (const Request& each : requests) {
-    if (command::uses_acceptance_time(level) && each.accepted_ms != 0) {
+    if (each.accepted_ms != 0) {
       command::append_with_time(batch, each.encoded, each.accepted_ms);
     } else {
       batch += each.encoded;

@@ -57,8 +57,8 @@ struct Request {
   bool is_awaited = false;       // its client gets the outcome, and may then send it again
 };
 
-// Encodes requests as a batch for a cluster at `level`. With a `refusal`, they only fail with it.
-Bytes encode_batch(const std::vector<Request>& requests, std::uint32_t level, BytesView refusal);
+// Encodes requests as a batch. With a `refusal`, they only fail with it.
+Bytes encode_batch(const std::vector<Request>& requests, BytesView refusal);
 
 // Whether it is pointless to send a batch again after this failure.
 inline bool can_never_be_stored(const Status& why) {

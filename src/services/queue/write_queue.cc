@@ -96,11 +96,7 @@ pacing::QueueState WriteQueue::state(TimePoint now) const {
 
 replica::WriterLoad WriteQueue::writer_load(TimePoint now) const {
   if (drained_ || stopping_) return {};  // the target may be closed
-  replica::WriterLoad load = target_.writer_load(now);
-  // At earlier levels, the leader cannot tell so many batches apart during a preflight.
-  if (load.in_flight_bytes_max > 0 && !command::has_tentative_entries(target_.cluster_level()))
-    load.in_flight_bytes_max = 0;
-  return load;
+  return target_.writer_load(now);
 }
 
 bool WriteQueue::fits_spool(std::size_t bytes) const {

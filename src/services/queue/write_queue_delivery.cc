@@ -50,8 +50,7 @@ void WriteQueue::send_due() {
 std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (drained_ || stopping_) return std::nullopt;
   const TimePoint now = clock_.now();
-  const std::uint32_t level = target_.cluster_level();
-  if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now, level)) {
+  if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now)) {
     if (again->is_repeated) counts_.resends++;
     return again;
   }
@@ -63,7 +62,7 @@ std::optional<Pipeline::Send> WriteQueue::next_to_send() {
   if (backlog_.requests > 0) spooler_->wake();
   counts_.count_sent(batch, now);
   pipeline_.add(std::move(batch.requests), batch.arrived.front(), now);
-  return pipeline_.next_to_send(now, level);
+  return pipeline_.next_to_send(now);
 }
 
 void WriteQueue::on_applied(std::uint64_t first, replica::Applied outcome) {

@@ -11,7 +11,7 @@
 #include "common/net/watch_client.h"
 #include "services/requests/run_here.h"
 #include "services/requests/statements.h"
-#include "storage/command/level_hint.h"
+#include "storage/command/level.h"
 #include "storage/command/request.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
@@ -117,10 +117,6 @@ command::RequestFlags flags_of(BytesView request) {
 
 // What the leader answers to a request.
 Result<Requests::Response> response_in(const net::CallResult& result) {
-  constexpr int kNotFound = 404;
-  if (result.response.ok() && result.response->status == kNotFound) {
-    return invalid("the leader runs an earlier release, which does not take this request");
-  }
   Result<peer::BatchResults> results = forwarding::outcome_in(result, peer::decode_batch_results);
   if (!results.ok()) return results.error();
   if (results->results.size() != 1) {
@@ -176,7 +172,6 @@ void Requests::run(Bytes request, const Terms& terms, Then then) {
 }
 
 void Requests::run_as_leader(Bytes request, Nanos db_timeout, Then then) {
-  if (Status status = has_level(self_, command::kFourthLevel); !status.ok()) return then(status);
   run_here({std::move(request), {.timeout = db_timeout}, db_timeout}, std::nullopt,
            std::move(then));
 }
@@ -253,15 +248,17 @@ std::unique_ptr<execution::QuerySink> whole_result(Requests::Then then,
 
 Status has_level_for(replica::ClusterMember& self, command::RequestFlags flags) {
   const std::uint32_t level = command::level_needed(flags);
-  return level == command::kFirstLevel ? Status() : has_level(self, level);
+  return level <= command::kLevelServed ? Status() : has_level(self, level);
 }
 
 Status has_level(replica::ClusterMember& self, std::uint32_t level) {
   if (self.level() >= level) return {};
   if (self.waits()) return {Code::kNoLeader, "leader not found"};
   return {Code::kUnavailable,
-          fmt::format("this request needs cluster level {}, and the cluster has level {}. {}",
-                      level, self.level(), command::kWhenLevelRises)};
+          fmt::format("this request needs cluster level {}, and the cluster has level {}. The "
+                      "level rises once all members run this release or a later one, without "
+                      "-cluster-level-max",
+                      level, self.level())};
 }
 
 }  // namespace rqlite::requests

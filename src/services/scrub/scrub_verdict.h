@@ -41,7 +41,7 @@ inline constexpr std::string_view kDigestPath = "/peer/2/digest";
 inline constexpr std::string_view kDamagePath = "/peer/2/damage";
 
 // A suspect member's request to the leader. POST: compares the sender's database with the leader's,
-// in steps behind the index "since". The answer is one of the two words. Unknown up to 0.7.0.
+// in steps behind the index "since". The answer is one of the two words.
 inline constexpr std::string_view kComparePath = "/peer/2/compare";
 inline constexpr std::string_view kEqualAnswer = "equal";
 inline constexpr std::string_view kDifferentAnswer = "different";

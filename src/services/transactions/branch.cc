@@ -182,9 +182,7 @@ Result<bool> Branch::begin(std::unique_ptr<snapshot::View> view, Record& record,
   writer_->set_time_zone(options_.time_zone());
   command::Session session = record.session();
   session.foreign_keys = session.foreign_keys.value_or(state.foreign_keys);
-  const bool adds_checks =
-      *session.foreign_keys && command::allows_harmless_statements(writer_->level());
-  if (record.user().is_limited() && *session.foreign_keys != state.foreign_keys && !adds_checks) {
+  if (record.user().is_limited() && state.foreign_keys && !*session.foreign_keys) {
     return invalid(kForeignKeysRefused);
   }
   writer_->begin_own_session(session, {.native = record.flags().native, .replayed = true});
@@ -446,7 +444,7 @@ Status Branch::run_statement(const RequestReader& reader, Record& record,
 
 Status Branch::check_meter(const StatementResult& result, Record& record) {
   const sqlite::Meter& meter = writer_->connection().meter();
-  if (command::has_budgets(writer_->level())) record.set_steps(meter.steps_used());
+  record.set_steps(meter.steps_used());
   // The members may have other limits than this node, so they would not agree with such an error.
   const bool is_too_big = result.codes == sqlite::kTooBigError &&
                           meter.budget().value_bytes() < sqlite::Budget::kValueBytesMax;

@@ -41,8 +41,7 @@ Result<Reply> reply_in(const net::CallResult& result) {
 Branch::Options branch_options(const Transactions::Node& node) {
   return {.connection = node.database.connection_settings(),
           .slow_log = node.database.slow_log(),
-          // The node that a transaction came from has seen level 3, and this one may lag behind.
-          .level = [&self = node.self] { return std::max(self.level(), command::kThirdLevel); },
+          .level = [&self = node.self] { return self.level(); },
           .time_zone = [&self = node.self] { return self.time_zone(); },
           .budget = node.budget,
           .values_bytes_max = replica::Resources{.memory_bytes = memory_limit()}
@@ -92,8 +91,7 @@ void Transactions::call(Call call, Then then, const std::stop_token& gone) {
   const std::stop_token cancel = call.only_reads() ? call.client_gone : std::stop_token();
   if (call.name.empty()) {
     CHECK(call.end == Call::End::kNone);  // it may be repeated
-    if (Status status = requests::has_level(node_.self, command::kThirdLevel); !status.ok())
-      return then(status);
+    if (node_.self.waits()) return then(Status(Code::kNoLeader, "leader not found"));
     then = unless_gone(call, gone, std::move(then));
     if (call.begin.level == execution::Level::kNone && call.begin.needs_write_lock()) {
       call.begin.level = execution::Level::kWeak;
@@ -134,10 +132,8 @@ void Transactions::call(Call call, Then then, const std::stop_token& gone) {
 void Transactions::answer(const net::Request& request, std::shared_ptr<net::Reply> reply) {
   std::optional<Call> call = decode_call(request.body);
   if (!call) return reply->send(peer::bad_request("the call cannot be read"));
-  Then then = [reply, level = node_.self.level()](Result<Reply> outcome) {
+  Then then = [reply](Result<Reply> outcome) {
     if (!outcome.ok()) return reply->send(peer::failure_as_leader(outcome.error()));
-    // The other node may run a release that refuses this field.
-    if (!command::has_detailed_outcomes(level)) outcome->stored = Stored::kUnknown;
     reply->send(peer::content(encode(*std::move(outcome))));
   };
   call->client_gone = net::watch_client(*reply);

@@ -11,12 +11,13 @@ namespace rqlite::command {
 //
 // Whatever a release adds to a format, or changes in how an entry is applied, starts with a new
 // level. Give the change a predicate below, and ask that wherever the format is written or the rule
-// is applied. A new cluster begins with the highest level that all its nodes support, or with the
-// first if one runs 0.4.0 or earlier.
+// is applied. A new cluster begins with the highest level that all its nodes support.
+//
+// The predicates up to kLevelServed serve only stored entries, which run under the rules of their
+// level. Code that takes requests or talks to members does not ask them.
 inline constexpr std::uint32_t kFirstLevel = 1;
 
-// Level 2. A cluster that begins with a backup has at least this level, and applies no request
-// until the backup is there.
+// Level 2. A cluster that begins with a backup has at least this level.
 inline constexpr std::uint32_t kSecondLevel = 2;
 
 // An entry says whether foreign keys are enforced (Header::foreign_keys).
@@ -27,19 +28,15 @@ constexpr bool hides_file_layout(std::uint32_t level) { return level >= kSecondL
 constexpr bool errors_name_stored_part(std::uint32_t level) { return level >= kSecondLevel; }
 // Loading another database ends all idempotency keys.
 constexpr bool load_forgets_keys(std::uint32_t level) { return level >= kSecondLevel; }
-// The cluster has a secret, which its members show to each other.
-constexpr bool has_cluster_secret(std::uint32_t level) { return level >= kSecondLevel; }
 
 // Level 3. Requests may have the flags `native` and `replayed`, and a session of their own
 // (request.h).
 inline constexpr std::uint32_t kThirdLevel = 3;
 
-// Level 4.
+// Level 4. Entries have budgets (Header::budget). Requests may be parts of a script, and name their
+// user (user.h).
 inline constexpr std::uint32_t kFourthLevel = 4;
 
-// An entry has a budget for each of its requests (Header::budget). A replayed request says how many
-// steps it took on its branch, and gets a multiple of them.
-constexpr bool has_budgets(std::uint32_t level) { return level >= kFourthLevel; }
 // A statement that does not compile ends the transaction of a unified request, and an error of only
 // one member does not. A limit that rolls back a transaction fails the rest of its request.
 constexpr bool has_strict_errors(std::uint32_t level) { return level >= kFourthLevel; }
@@ -53,8 +50,6 @@ constexpr bool judges_tables_by_kind(std::uint32_t level) { return level >= kFou
 // PRAGMA optimize and FTS5's counters ignore what the connection has done before. DELETE without
 // WHERE is the same program whether or not a member captures changes.
 constexpr bool hides_connection_history(std::uint32_t level) { return level >= kFourthLevel; }
-// Requests may be parts of a script, whose session has settings and temporary objects.
-constexpr bool has_scripts(std::uint32_t level) { return level >= kFourthLevel; }
 // The current time of a queued request is that of its acceptance.
 constexpr bool uses_acceptance_time(std::uint32_t level) { return level >= kFourthLevel; }
 // A member may deliver queued requests under its former Raft id. For that, the position of each
@@ -64,8 +59,6 @@ constexpr bool accepts_former_members(std::uint32_t level) { return level >= kFo
 constexpr bool has_alter_column(std::uint32_t level) { return level >= kFourthLevel; }
 // In a native request, PRAGMA foreign_keys=OFF inside a transaction applies to DROP TABLE.
 constexpr bool honors_late_foreign_keys_off(std::uint32_t level) { return level >= kFourthLevel; }
-// A request may name its user, and is held to the limits that it carries (user.h).
-constexpr bool requests_name_users(std::uint32_t level) { return level >= kFourthLevel; }
 // Members may keep history, and an entry erases it.
 constexpr bool has_history(std::uint32_t level) { return level >= kFourthLevel; }
 
@@ -89,20 +82,16 @@ constexpr bool counts_replayed_growth(std::uint32_t level) { return level >= kFi
 // History records the error text of a request, its dropped rows, and whether it had no effect.
 constexpr bool has_detailed_history(std::uint32_t level) { return level >= kFifthLevel; }
 
-// Level 6.
+// Level 6. Members defer a request that takes long (Header::first_steps), and run it as an open
+// entry (Header::is_open). Requests may have the flag `is_of_tool` (request.h).
 inline constexpr std::uint32_t kSixthLevel = 6;
 
-// Members defer a request that takes long (Header::first_steps), and run it as an open entry
-// (Header::is_open).
-constexpr bool has_open_entries(std::uint32_t level) { return level >= kSixthLevel; }
 // An outcome says whether a failed request was rolled back (RequestResult::is_rolled_back).
 constexpr bool reports_rollbacks(std::uint32_t level) { return level >= kSixthLevel; }
 // Each call of sqlite3_randomness() by an extension gives new bytes, as randomblob() does.
 constexpr bool extensions_draw_new_bytes(std::uint32_t level) { return level >= kSixthLevel; }
 // Which of its errors a statement reports does not depend on whether a member has used a view.
 constexpr bool hides_known_views(std::uint32_t level) { return level >= kSixthLevel; }
-// Requests may have the flag `is_of_tool` (request.h).
-constexpr bool marks_tool_requests(std::uint32_t level) { return level >= kSixthLevel; }
 // SQL has vectors, percentiles and generate_series (sqlite/functions/added_functions.h).
 constexpr bool has_added_functions(std::uint32_t level) { return level >= kSixthLevel; }
 // A snapshot says which entry last changed the database, and where a restored database came from
@@ -121,11 +110,9 @@ constexpr bool has_current_user(std::uint32_t level) { return level >= kSeventhL
 // meanwhile.
 constexpr bool can_demote(std::uint32_t level) { return level >= kSeventhLevel; }
 
-// Level 8.
+// Level 8. A request carries the time limit of its user (UserView::time_limit).
 inline constexpr std::uint32_t kEighthLevel = 8;
 
-// A request carries the time limit of its user (UserView::time_limit).
-constexpr bool requests_carry_time_limits(std::uint32_t level) { return level >= kEighthLevel; }
 // A limited user's conditions with date functions use the indexes behind a view
 // (sqlite/amalgamation/rights.c).
 constexpr bool trusts_date_functions(std::uint32_t level) { return level >= kEighthLevel; }
@@ -168,8 +155,13 @@ constexpr bool native_drops_keep_children(std::uint32_t level) { return level >=
 // The cluster may have a time zone other than UTC (TimeZoneChange).
 constexpr bool has_time_zone(std::uint32_t level) { return level >= kNinthLevel; }
 
+// The release before this one, and its highest level. No older release can share a cluster with
+// this one, so a leader raises a lower level at once. Until then, a node takes no requests.
+inline constexpr const char* kPreviousRelease = "0.8.0";
+inline constexpr std::uint32_t kLevelServed = kEighthLevel;
+
 // The levels that this release applies, and their SQLite. Defined in a file of its own, so that
-// tests can link the same program with others (tests/blackbox/support/next_level.cc).
+// tests can link the same program with others (tests/support/next_level.cc).
 extern const std::uint32_t kLevelMax;
 extern const std::uint32_t kLevelMin;
 // The sqlite::library_source() of all these levels. Another SQLite may store other rows, so it

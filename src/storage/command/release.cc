@@ -1,5 +1,7 @@
 #include "storage/command/release.h"
 
+#include <fmt/format.h>
+
 #include "common/base/text.h"
 
 namespace rqlite::command {
@@ -29,6 +31,23 @@ std::string needs_later_release(const std::string& what, std::uint32_t level,
          ", or a later one. Nothing is lost";
 }
 
+Status awaits_served_level(std::uint32_t level) {
+  return {Code::kUnavailable,
+          fmt::format("the cluster has level {}, and this release takes requests from level {} on. "
+                      "The level rises as soon as a node of this release leads",
+                      level, kLevelServed)};
+}
+
+Status check_is_previous_or_later(std::uint32_t level_max) {
+  if (level_max >= kLevelServed) return {};
+  return invalid(fmt::format(
+      "release {0} is the oldest that can share a cluster with this one, and the cluster has a "
+      "node that runs an older one, or holds the level below {1}. Either upgrade all nodes to {0} "
+      "first, without -cluster-level-max, or stop all nodes and then start all of them with the "
+      "new release",
+      kPreviousRelease, kLevelServed));
+}
+
 Status check_release(const Release& other, const Release& own) {
   if (other.level_max < own.level) {
     return {Code::kInvalid, "this cluster has level " + std::to_string(own.level) +
@@ -36,6 +55,7 @@ Status check_release(const Release& other, const Release& own) {
                                 std::to_string(other.level_max) +
                                 ": it needs a later one, or a higher -cluster-level-max"};
   }
+  RETURN_IF_ERROR(check_is_previous_or_later(other.level_max));
   if (other.level == own.level && other.sqlite != own.sqlite) {
     return {Code::kInvalid, "this cluster runs SQLite " + own.sqlite + ", and the other node " +
                                 other.sqlite + ": all members need the same"};

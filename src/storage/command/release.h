@@ -27,6 +27,13 @@ std::optional<Release> release_of(std::string_view text);
 std::string needs_later_release(const std::string& what, std::uint32_t level,
                                 const std::string& release);
 
+// What a request gets while the cluster has `level`, which is below kLevelServed.
+Status awaits_served_level(std::uint32_t level);
+
+// Fails if a node that supports levels up to `level_max` is too old to share a cluster with this
+// one. The error names both ways to upgrade.
+Status check_is_previous_or_later(std::uint32_t level_max);
+
 // Why a node with release `other` cannot be in a cluster with one of `own`; ok if it can.
 //
 // When the level rises, each member switches as it applies the same entry, and may run another

@@ -190,13 +190,12 @@ const QueueSessions::Stream* QueueSessions::Node::find(std::uint64_t number) con
 
 QueueSessions::Position QueueSessions::position(raft::RaftId member, std::uint64_t epoch) const {
   const auto found = nodes_.find(member);
-  if (found == nodes_.end()) return {.level = level_};
+  if (found == nodes_.end()) return {};
   const Node& node = found->second;
   const bool has_later = node.streams.upper_bound(epoch) != node.streams.end();
   const bool is_former = node.standing == Node::Standing::kFormer;
   Position position{.standing = node.standing,
-                    .is_final = has_later || (is_former && !may_write(node, epoch)),
-                    .level = level_};
+                    .is_final = has_later || (is_former && !may_write(node, epoch))};
   if (const auto stream = node.streams.find(epoch); stream != node.streams.end()) {
     position.last = stream->second.last;
     // Batches are admitted some time before they are applied.

@@ -88,9 +88,6 @@ class QueueSessions {
     // The highest number applied, or the one before the epoch; nullopt: it may be forgotten.
     std::optional<std::uint64_t> last = std::nullopt;
     bool is_final = false;  // a later stream of its node has begun
-    // The cluster level in the same state. The rest of the node may learn of it later, for example
-    // while it installs a snapshot.
-    std::uint32_t level = command::kFirstLevel;
   };
   [[nodiscard]] Position position(raft::RaftId member, std::uint64_t epoch) const;
 

@@ -177,8 +177,7 @@ Result<RunAhead> GroupApply::run_ahead(const command::Command& entry, bool with_
 }
 
 Status GroupApply::run_as_members_do(const command::Header& header, BytesView request) {
-  const bool shares = options_.group_max > 0 && may_share_transaction(header, request);
-  if (shares || options_.purpose == Purpose::kTiming) {
+  if (options_.group_max > 0 && may_share_transaction(header, request)) {
     if (const std::optional<Status> end = run_in_transaction(header, request)) return *end;
     ahead_->result = {};
     runner_.abandon();
@@ -203,7 +202,6 @@ std::optional<Status> GroupApply::run_in_transaction(const command::Header& head
   const Limit exceeded = connection.meter().exceeded();
   if (exceeded == Limit::kSteps || (exceeded != Limit::kNone && !header.is_open)) return Status();
   if (outcome != Outcome::kDone || exceeded != Limit::kNone) return std::nullopt;
-  if (options_.purpose == Purpose::kTiming) return Status();
   return sqlite::status_of(header.is_open ? writer_.commit() : connection.write_out(), "apply");
 }
 
@@ -226,7 +224,6 @@ void GroupApply::describe(const Status& status, std::uint64_t bytes_before, RunA
   }
   run.exceeds_disk_budget = meter.exceeded() == Limit::kDisk;
   run.adds_rows = meter.growth() > 0;
-  run.counted_bytes = meter.disk_bytes_peak();
   run.file_growth = *bytes - std::min(*bytes, bytes_before);
   const Result<std::uint64_t> page_bytes = connection.page_bytes();
   run.wal_bytes = writer_.written_pages().size() * (page_bytes.ok() ? *page_bytes : 0);

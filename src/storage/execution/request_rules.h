@@ -15,7 +15,6 @@ enum class Purpose : std::uint8_t {
   kApply,    // a member applies its entry
   kHistory,  // it runs again, on a copy of a past database
   kTrial,    // a preflight or a dry run: its changes are discarded
-  kTiming,   // a trial that only takes the time
 };
 
 // Whether a request has the connection to itself, or runs in a transaction of the server's.
@@ -42,8 +41,6 @@ struct RequestRules {
 
   // Alone, each statement would commit by itself. The request leaves its group where that matters.
   bool imitates_autocommit;
-  // It continues as long as the group's transaction is open, even if it could not share one.
-  bool stays_in_group;
 
   // VACUUM INTO does nothing, because no rollback would remove its file.
   bool skips_copies;
@@ -64,8 +61,7 @@ constexpr RequestRules rules_for(command::RequestFlags flags, std::uint32_t leve
       .skip_ends_request = is_atomic || flags.script,
       .skips_after_forced_rollback = is_strict && !in_group && !is_atomic,
       .reports_partial_statement = command::has_detailed_outcomes(level) && !is_atomic,
-      .imitates_autocommit = in_group && !is_atomic && purpose != Purpose::kTiming,
-      .stays_in_group = purpose == Purpose::kTiming,
+      .imitates_autocommit = in_group && !is_atomic,
       // In a replayed transaction, it has to fail as it did on the branch.
       .skips_copies = purpose != Purpose::kApply && !flags.replayed,
       .logs_slow_statements = purpose == Purpose::kApply,

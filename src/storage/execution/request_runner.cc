@@ -47,12 +47,6 @@ bool is_lone_pragma(BytesView sql) {
   return shape.single && shape.first == sql::Keyword::kPragma;
 }
 
-bool is_about_savepoint(sql::Shape shape) {
-  using enum sql::Keyword;
-  return shape.single &&
-         (shape.first == kSavepoint || shape.first == kRelease || shape.first == kRollback);
-}
-
 command::StatementResult& add_result(RequestResult& result) {
   std::vector<command::StatementResult>& all = result.statements;
   // Another processor has used this memory last, for an earlier response. Without the prefetch, a
@@ -114,13 +108,7 @@ struct RequestRunner::Run {
   bool has_failed = false;  // an atomic request must then be rolled back
 };
 
-bool RequestRunner::runs_in_transaction(BytesView request) {
-  return can_run_inside(request, false);
-}
-
-bool RequestRunner::is_groupable(BytesView request) { return can_run_inside(request, true); }
-
-bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
+bool RequestRunner::is_groupable(BytesView request) {
   RequestReader reader(request);
   if (reader.flags().script || !reader.session().setup.empty()) return false;
   if (reader.flags().fills_shadow_tables) return false;
@@ -128,10 +116,7 @@ bool RequestRunner::can_run_inside(BytesView request, bool beside_others) {
   while (reader.next_text()) {
     const sqlite::StatementCache::Entry* entry = writer_.cache().find(reader.sql());
     const sql::Shape shape = entry != nullptr ? entry->shape : sql::shape_of(reader.sql());
-    // A replayed request cannot end its transaction with a savepoint.
-    if (!beside_others && reader.flags().replayed && is_about_savepoint(shape)) continue;
     if (!sqlite::is_groupable(shape)) return false;
-    if (!beside_others) continue;
     // After a schema change, later requests of the group would be planned differently than on a
     // member that has just started.
     if (shape.first == sql::Keyword::kDefinition) return false;
@@ -428,7 +413,7 @@ RequestRunner::Outcome RequestRunner::run_statements(Run& run) {
     if (is_error && handle_error(run, runner) == Outcome::kUngroup) return Outcome::kUngroup;
 
     if (rules.in_group) {
-      if (must_ungroup(rules, runner)) return Outcome::kUngroup;
+      if (must_ungroup(runner)) return Outcome::kUngroup;
       if (rules.imitates_autocommit && needs_own_commit(connection, runner))
         return Outcome::kUngroup;
     } else if (is_error && flags.script &&
@@ -502,7 +487,7 @@ RequestRunner::Outcome RequestRunner::replay_statements(Run& run) {
     command::StatementResult each;
     const Fault fault = transaction.run_again(reader, number, each);
     if (fault != Fault::kNone) return in_trouble(fault, each.error);
-    if (run.rules.in_group && must_ungroup(run.rules, runner)) return Outcome::kUngroup;
+    if (run.rules.in_group && must_ungroup(runner)) return Outcome::kUngroup;
     if (const sqlite::Meter& meter = writer_.connection().meter();
         meter.exceeded() != sqlite::Meter::Limit::kNone) {
       const bool has_become_slow =
@@ -519,10 +504,9 @@ RequestRunner::Outcome RequestRunner::replay_statements(Run& run) {
   return Outcome::kDone;
 }
 
-bool RequestRunner::must_ungroup(const RequestRules& rules, StatementRunner& runner) {
+bool RequestRunner::must_ungroup(StatementRunner& runner) {
   // OR ROLLBACK and RAISE(ROLLBACK) end the transaction. A temporary table changes the session, and
   // new statistics change other requests' plans. A virtual table can see where transactions end.
-  if (rules.stays_in_group) return writer_.connection().is_autocommit();
   const sqlite::Connection& connection = writer_.connection();
   return connection.is_autocommit() || connection.session_changed() ||
          connection.authorizer().schema_changed() || runner.take_virtual_table_written();

@@ -31,9 +31,8 @@ class RequestRunner {
                 std::optional<std::size_t> branch_rows_bytes_max = std::nullopt)
       : writer_(writer), branch_rows_bytes_max_(branch_rows_bytes_max), purpose_(purpose) {}
 
-  // Whether the request can run inside a transaction of the server's.
-  bool runs_in_transaction(BytesView request);
-  // Whether it can also share one with other requests, as far as is known before it runs.
+  // Whether the request can share a transaction with other requests, as far as is known before it
+  // runs.
   bool is_groupable(BytesView request);
 
   enum class Outcome {
@@ -98,7 +97,6 @@ class RequestRunner {
   // One request while it runs.
   struct Run;
 
-  bool can_run_inside(BytesView request, bool beside_others);
   // Returns false, with an error in `result`, if the request must not run.
   bool begin_request(const command::RequestReader& reader, command::RequestResult& result);
 
@@ -117,7 +115,7 @@ class RequestRunner {
 
   // A request in a group.
   Outcome run_atomic_in_group(Run& run);
-  [[nodiscard]] bool must_ungroup(const RequestRules& rules, StatementRunner& runner);
+  [[nodiscard]] bool must_ungroup(StatementRunner& runner);
 
   // The statements, alone or in a group.
   Outcome run_statements(Run& run);

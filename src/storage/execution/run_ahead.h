@@ -26,7 +26,6 @@ struct RunAhead {
   // After kFinished and kOutOfSteps.
   bool exceeds_disk_budget = false;
   bool adds_rows = false;            // more bytes of them than it removes
-  std::uint64_t counted_bytes = 0;   // of disk space, by its budget
   std::uint64_t wal_bytes = 0;       // of the pages that it has written
   std::uint64_t file_growth = 0;     // of the main file, at the next checkpoint
   std::uint64_t captured_bytes = 0;  // of its changed rows

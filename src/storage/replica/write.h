@@ -115,16 +115,15 @@ struct WriterLoad {
 class BatchSink {
  public:
   virtual ~BatchSink() = default;
-  // Of this node, and of its cluster as far as the node knows. From any thread, under any lock.
+  // Of this node. From any thread, under any lock.
   [[nodiscard]] virtual raft::RaftId raft_id() = 0;
-  [[nodiscard]] virtual std::uint32_t cluster_level() = 0;
   // From any thread, under any lock.
   [[nodiscard]] virtual WriterLoad writer_load(TimePoint /*now*/) { return {}; }
   // Proposes encoded requests (command/request.h), at least one, as one log entry. Each batch is
   // applied once and in order. A repeated batch gets the results of its first execution. A batch
   // whose predecessor is missing fails with kUnavailable. If a batch takes several entries, its
-  // results name them (RequestResult::index). The stream is this node's or, from level 4 on, a
-  // former member's. From any thread.
+  // results name them (RequestResult::index). The stream is this node's or a former
+  // member's. From any thread.
   virtual void write(Bytes batch, const command::StreamPlace& place,
                      std::unique_ptr<WriteCallback> callback) = 0;
   // Calls applied(), without results, once the leader has applied everything up to `index`, which

@@ -70,7 +70,7 @@ Status append_page(Session& session, const std::string& url, StreamSink& to) {
   const Result<curl::Response> response = session.node().send_to_url({.url = url});
   if (!response.ok() && response.error().code() == Code::kUnknown) return response.error();
   const bool has_body = response.ok() && response->status == 200;
-  // Nodes of earlier releases show their whole command line.
+  // Nodes of rqlite show their whole command line.
   to.write(without_secrets(
       fmt::format("\n{}\nURL: {}\nStatus: {}\n\n{}", std::string(41, '='), url,
                   response.ok() ? status_text(response->status) : response.error().text(),

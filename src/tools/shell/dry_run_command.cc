@@ -74,7 +74,6 @@ Status show_dry_run(Session& session, Bytes body) {
 }  // namespace
 
 Status dry_run(Session& session, const std::string& argument) {
-  constexpr int kNoSuchRoute = 404;
   const Result<ScriptClient::Texts> statements = statements_to_try(argument);
   if (!statements.ok()) return statements.error();
   if (session.settings().at) return past_is_read_only();
@@ -85,9 +84,6 @@ Status dry_run(Session& session, const std::string& argument) {
       session.request_any(session.script().client().dry_run_of(*statements));
   // With kUnknown, the shell would warn that the node may still execute the request.
   if (!response.ok()) return {Code::kFailed, response.error().text()};
-  if (response->status == kNoSuchRoute) {
-    return invalid("nothing was run: the node has an earlier release, without dry runs");
-  }
   if (response->status / 100 != 2) {
     return refusal(response->status, trimmed(response->body));
   }

@@ -164,7 +164,7 @@ void NodeClient::keep_cancelling(const std::string& url, Pause& pause) {
   set_credentials(request);
   do {
     const Result<curl::Response> response = sender_.send_meanwhile(request);
-    // An earlier release does not know the path, and says nothing.
+    // rqlite does not know the path, and says nothing.
     const bool has_asked = response.ok() && !response->body.empty() &&
                            (response->status == 200 || response->status == kNotFound);
     if (!has_asked) return disconnect();

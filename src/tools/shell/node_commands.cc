@@ -43,12 +43,9 @@ std::string condition(const std::string& column, const std::string& argument) {
 
 const curl::Headers kJsonBody{{"Content-Type", "application/json"}};
 
-// The text that 0.6.0 sent, if the body has that, too.
 std::string error_in(const Bytes& body) {
   const Result<JsonDocument> json = JsonDocument::parse(body);
-  if (!json.ok()) return std::string(trimmed(body));
-  const std::string earlier = text_of((*json)["message"]);
-  return earlier.empty() ? text_of((*json)["error"]) : earlier;
+  return json.ok() ? text_of((*json)["error"]) : std::string(trimmed(body));
 }
 
 // `action` is also the route.

@@ -62,10 +62,6 @@ Result<curl::Response> ask_queue(const QueueTarget& target, const char* method, 
         fmt::format("unauthorized: this command needs the {}",
                     is_about_letters ? "permissions query and execute" : "permission execute"));
   }
-  if (response->status == 404 || response->status == 405) {
-    return invalid(fmt::format(
-        "{} does not support this command: it needs a newer release of rqlite++", host));
-  }
   if (response->status == 200) return response;
   const Result<JsonDocument> counts = JsonDocument::parse(response->body);
   if (response->status == 503 && counts.ok() && !(*counts)["stored"].is_missing()) return response;
@@ -214,14 +210,6 @@ Status discard_dead_letters(const QueueTarget& target, std::string_view argument
   const std::optional<LetterChoice> choice = LetterChoice::parse(argument);
   if (!choice || choice->forces || choice->is_all) return queue_usage();
   RETURN_IF_ERROR(session.check_may_change_data());
-  if (!target.node_id.empty()) {
-    // Release 0.4.0 ignores `node`, and would discard its own letters.
-    const Result<JsonDocument> queue = json_in(ask_queue(target, "GET", "?"));
-    if (!queue.ok()) return queue.error();
-    if ((*queue)["node"].is_missing())
-      return invalid("--node needs a newer release of rqlite++: connect to " + target.name() +
-                     " itself");
-  }
   const Result<JsonDocument> counts = json_in(ask_queue(target, "DELETE", choice->url()));
   if (!counts.ok()) return counts.error();
   const std::uint64_t removed = count_of((*counts)["removed"]);
@@ -237,7 +225,7 @@ std::string summary_lines(const std::string& node_id, JsonView queue) {
     return start + " does not respond: " + escaped_member(queue, "error") + "\n";
   const std::uint64_t letters = count_of(queue["dead_letters"]);
   if (letters == 0) return "";
-  const std::string last = escaped_member(queue, "last_dead_letter");  // not in release 0.4.0
+  const std::string last = escaped_member(queue, "last_dead_letter");
   std::string text =
       fmt::format("{}: {} in all{}{}\n", start, letters, last.empty() ? "" : ", up to ", last);
   for (const JsonView each : queue["dead_letter_summary"].elements()) {
@@ -297,14 +285,15 @@ Result<std::string> take_queue_options(std::string_view words, QueueTarget& targ
   return others;
 }
 
-// Release 0.7.0 ignores the filter, and would take all letters. It accepts an empty one, too.
-Status check_filter_is_known(const QueueTarget& target) {
-  if (!target.has_filter()) return {};
+// A release before 0.8.0 may ignore the options, and take other letters. Unlike the later ones, it
+// accepts an empty filter, which shows its age without the permission for /status.
+Status check_release(const QueueTarget& target) {
+  if (!target.has_filter() && target.node_id.empty()) return {};
   const Result<curl::Response> response = target.session.node().send_once(
       {.method = "GET", .url = "db/queue/failed?limit=0&user="}, NodeClient::Limit::kTimeout);
   if (!response.ok()) return response.error();
   if (response->status != 200) return {};
-  return invalid("--user and --table need a newer release of rqlite++ on " +
+  return invalid("--node, --user and --table need release 0.8.0 or a later one on " +
                  target.session.node().host());
 }
 
@@ -320,7 +309,7 @@ Status manage_queue(Session& session, const std::string& argument) {
     if (target.has_filter()) return queue_usage();
     return show_queue_state(target, std::string(trimmed(*command)));
   }
-  Status status = check_filter_is_known(target);
+  Status status = check_release(target);
   if (verb == "discard") return status.ok() ? discard_dead_letters(target, rest) : status;
   if (status.ok()) {
     status = verb == "failed" ? list_dead_letters(target, trimmed(rest))

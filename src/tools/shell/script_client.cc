@@ -21,7 +21,6 @@ constexpr int kStatusUnauthorized = 401;
 constexpr int kStatusNotFound = 404;
 constexpr int kStatusConflict = 409;
 constexpr int kStatusNotCommitted = 422;
-constexpr int kStatusNotImplemented = 501;
 
 constexpr std::string_view kLostSession = "-- lost";
 constexpr std::string_view kWouldWrite = "attempt to change database via query operation";
@@ -136,8 +135,8 @@ Result<curl::Response> ScriptClient::send_with_session(const std::string& url, T
   const int status = response.ok() ? response->status : 0;
   if (status == kStatusUnauthorized) {
     why_no_sessions_ = "the user needs the permissions query and execute";
-  } else if (status == kStatusNotFound || status == kStatusNotImplemented) {
-    why_no_sessions_ = "the cluster needs level 4 or higher";
+  } else if (status == kStatusNotFound) {
+    why_no_sessions_ = "the node needs to run rqlite++";
   }
   return response;
 }
@@ -201,9 +200,6 @@ Result<std::vector<std::string>> ScriptClient::ask(const Texts& queries, const T
 }
 
 Status ScriptClient::begin() {
-  // An earlier release would ignore the parameters, and take the session for a statement.
-  RETURN_IF_ERROR(ask({"SELECT 1"}).status());
-  if (!why_no_sessions_.empty()) return invalid(why_no_sessions_);
   Result<curl::Response> sent = send_with_session("db/transaction?session=&interactive=", {});
   view_index_ = raft_index_of(sent);
   const Response response = results_in(std::move(sent));

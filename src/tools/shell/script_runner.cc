@@ -427,7 +427,7 @@ std::size_t ScriptRunner::send_plainly() {
   if (!has_failed) return end;
   const Statement& failed = *sent[results.size() - 1];
   note_failed_copy(failed.sql, failed.place);
-  // Earlier releases give no codes on these routes.
+  // rqlite gives no codes on these routes.
   const bool differs = sqlite::lacks_extension(results.back().error);
   fail_line(failed.place, !differs && !first.is_in_transaction);
   if (differs) note_failure(failed);

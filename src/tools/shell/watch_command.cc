@@ -74,19 +74,14 @@ class LiveQuery {
 
   std::string reason_of(const curl::Response& response) {
     constexpr int kNoRights = 401;
-    constexpr int kNoRoute = 404;
     has_answer_ = true;
     if (response.status / 100 == 2) return "the stream has ended";
     Status error = refusal(response.status, trimmed(response.body));
     if (response.status == kNoRights) {
       error = invalid("unauthorized: .watch needs a user with the permission query or limited");
-    } else if (response.status == kNoRoute) {
-      error = invalid("the node has an earlier release, without live queries");
     }
-    // A proxy may have lost its node. During an upgrade, only some hosts have the route.
-    const bool may_pass =
-        response.status / 100 == 5 || (response.status == kNoRoute && !shown_.empty());
-    if (!may_pass) outcome_ = error;
+    // A proxy may have lost its node.
+    if (response.status / 100 != 5) outcome_ = error;
     return error.text();
   }
 

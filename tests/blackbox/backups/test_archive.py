@@ -17,7 +17,6 @@ pytestmark = pytest.mark.slow
 
 # Its value depends on the entry's seed and time, and on the session at the backup.
 CHANCE = "INSERT INTO t(v) VALUES(random() || strftime('%f') || last_insert_rowid() || total_changes())"
-EARLIER = os.environ.get("EARLIER_RQLITED")
 
 
 @pytest.fixture
@@ -183,15 +182,3 @@ def test_archive_needs_history_which_an_old_cluster_keeps_too(make_node, backups
     node.client.must("CREATE TABLE archived(a)")
     wait_until_archived(node)
     tool("verify", flags[1])
-
-
-@pytest.mark.skipif(not EARLIER, reason="EARLIER_RQLITED names no program of an earlier release")
-def test_earlier_release_restores_the_backup_beside_an_archive(start, make_node, backups, bucket):
-    """For releases up to 0.3.0. Later ones read the archive, and refuse writes above their level."""
-    node = start(*backups.backup(bucket, **ARCHIVED))
-    rows = archive(node, TABLE, CHANCE)
-    archive(node, CHANCE)
-    old = in_environment(make_node(*backups.restore(bucket, **ARCHIVED, time="latest")))
-    old.program = EARLIER
-    old.start()
-    assert old.client.rows(SELECT) == rows

@@ -72,13 +72,7 @@ def test_node_with_the_flag_cannot_join_a_higher_level(make_member):
 
 
 def test_level_without_a_way_back_is_refused(home):
-    assert "at least 4" in run("-cluster-level-max", "3", home).stderr
-
-
-def test_refusals_name_the_hold(start_node):
-    client = start_node("-cluster-level-max", "5").client
-    for reply in client.query(["SELECT current_user()"]), client.send("POST", "/db/cancel?key=k"):
-        assert "needs cluster level" in reply.text and "without -cluster-level-max" in reply.text
+    assert "at least 8" in run("-cluster-level-max", "7", home).stderr
 
 
 @pytest.mark.parametrize("way", ["alone", "by a vote", "with a backup"])

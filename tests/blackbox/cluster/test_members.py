@@ -120,7 +120,7 @@ def test_leadership_transfer_to_invalid_node_fails(client, body, query, status, 
     if status == 400:
         assert re.fullmatch(message + "\n", reply.text), reply.text
     else:
-        assert reply.json == {"error": message, "message": "stepdown: " + message}
+        assert reply.json == {"error": message}
     assert "X-Rqlite-Served-By" not in reply.headers
 
 

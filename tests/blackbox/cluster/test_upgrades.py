@@ -3,12 +3,14 @@ other."""
 
 import fcntl
 import hashlib
-import http.client
 import json
+from contextlib import closing
+from urllib.request import urlopen
 
 import pytest
 
 from archives import restored, tool
+from fakes.http_service import HttpService, QuietHandler
 from maintenance_runs import await_runs
 from members import TABLE, Member, Nodes
 from node import ROOT, RQLITED, eventually
@@ -19,7 +21,8 @@ from writers import TABLE as WRITTEN
 from writers import Ledger, Writers, numbered, plain, queued
 
 NEXT = RQLITED + "_next"  # supports one cluster level more
-LEVEL, NEXT_LEVEL = 9, 10
+SERVED_LEVEL, LEVEL, NEXT_LEVEL = 8, 9, 10
+OLD_RELEASE = ROOT / "tests/released/dcae21c"  # 0.4.0
 
 
 # Data directories of released versions.
@@ -100,34 +103,89 @@ def stored_ports():
         yield {number: (9410 + number, 9420 + number) for number in (1, 2, 3)}
 
 
-@pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
-@pytest.mark.slow
-def test_new_release_opens_data_of_stopped_cluster(release, home, stored_ports):
-    unpack(release / "cluster.tar.xz", home / "cluster")
+@pytest.fixture
+def stored_cluster(home, stored_ports):
+    """Returns the three members of a release's stored cluster, which have not been started."""
     nodes = Nodes()
-    try:
+
+    def unpacked(release):
+        unpack(release / "cluster.tar.xz", home / "cluster")
         for number, ports in stored_ports.items():
-            node = Member(home / "cluster" / f"n{number}", "-node-id", f"n{number}")
-            node.settle_at("127.0.0.1", *ports)
-            node.launch()
-            nodes.append(node)
-        leader = nodes.leader()
-        leader.client.must("INSERT INTO t(v) VALUES(-1)")
-        nodes.wait_until_equal()
-        assert [node.rows() for node in nodes] == [1001] * 3
-    finally:
-        for node in nodes:
+            nodes.append(Member(home / "cluster" / f"n{number}", "-node-id", f"n{number}"))
+            nodes[-1].settle_at("127.0.0.1", *ports)
+        return nodes
+
+    yield unpacked
+    for node in nodes:
+        if node.process:
             node.kill()
             print(node.whole_log())
 
 
-def test_node_of_first_release_is_refused_with_reason(node):
-    connection = http.client.HTTPConnection(node.host, node.raft_port, timeout=10)
-    connection.request("POST", "/peer/1/join", b"")
-    reply = connection.getresponse()
-    assert reply.status == 409
-    assert b"stop all nodes, then start all of them with the same release" in reply.read()
-    connection.close()
+@pytest.mark.parametrize("release", RELEASED, ids=lambda path: path.name)
+@pytest.mark.slow
+def test_new_release_opens_data_of_stopped_cluster_with_one_member_absent(release, stored_cluster):
+    nodes = stored_cluster(release)
+    for node in nodes[:2]:
+        node.launch()
+    leader = Nodes(nodes[:2]).leader()
+    leader.client.must("INSERT INTO t(v) VALUES(-1)")
+    assert leader.client.status("store.level") == SERVED_LEVEL
+    nodes[2].start()
+    eventually(lambda: levels(nodes) == [LEVEL] * 3)
+    nodes.wait_until_equal()
+    assert [node.rows() for node in nodes] == [1001] * 3
+
+
+def test_node_takes_no_request_until_the_level_is_raised(stored_cluster):
+    node = stored_cluster(OLD_RELEASE)[0]
+    node.launch()
+    eventually(lambda: "the cluster has level 4" in node.log())
+
+    def refuses(path):
+        reply = node.client.send("POST", path, ["SELECT 1"])
+        return "takes requests from level 8 on" in reply.text and '"values"' not in reply.text
+
+    for path in "/db/query?level=none", "/db/execute", "/db/execute?queue&noleader", "/db/transaction":
+        eventually(lambda path=path: refuses(path))
+
+
+def old_member(node, port=0):
+    """Stands in for a node of 0.7.0: it tells who it is, as `node` does, but with another level."""
+    with urlopen(f"http://{node.raft_address}/peer/2/identity", timeout=10) as response:
+        identity = response.read().replace(f"{LEVEL} {LEVEL} ".encode(), b"7 7 ")
+
+    class Handler(QuietHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(identity)))
+            self.end_headers()
+            self.wfile.write(identity)
+
+    return closing(HttpService(Handler, port=port))
+
+
+def names_both_ways(text):
+    return "upgrade all nodes to 0.8.0 first" in text and "or stop all nodes" in text
+
+
+def test_upgrade_beside_an_old_member_is_refused_and_changes_nothing(stored_cluster, stored_ports, node):
+    first = stored_cluster(OLD_RELEASE)[0]
+
+    def files():
+        return {path: path.read_bytes() for path in first.data.rglob("*") if path.is_file()}
+
+    before = files()
+    with old_member(node, port=stored_ports[3][1]):
+        code, log = first.fail_to_start()
+    assert code == 1 and names_both_ways(log) and "This node is unchanged" in log
+    assert files() == before
+
+
+def test_new_node_does_not_join_an_old_cluster(node, make_node):
+    with old_member(node) as old:
+        code, log = make_node("-join", old.address, "-join-attempts", "1").fail_to_start()
+    assert code == 1 and names_both_ways(log)
 
 
 # A cluster whose members get the next release one after the other.

@@ -262,13 +262,13 @@ def test_preview_shows_changes_and_stores_nothing(page, shared):
     assert shared.client.value("SELECT count(*) FROM t") == 2
 
 
-def test_preview_tries_no_other_route_on_an_earlier_release(page, shared):
+def test_preview_tries_no_other_route_if_its_own_fails(page, shared):
     browser = page(tab="query")
     browser.run("const real = fetch; window.fetch = (url, options) =>"
-                "  url.includes('dry-run') ? new Response('', {status: 404}) : real(url, options)")
+                "  url.includes('dry-run') ? new Response('lost', {status: 404}) : real(url, options)")
     browser.type("#sql", "DELETE FROM customers")
     browser.click("Preview")
-    browser.wait_for("Nothing was run")
+    browser.wait_for("lost")
     assert shared.client.value("SELECT count(*) FROM customers") == 3
 
 

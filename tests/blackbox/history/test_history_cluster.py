@@ -8,7 +8,6 @@ from node import eventually
 from past import (ENDLESS, await_recording, begin_job, copies, erase, get, is_cancelled, jobs, names, values,
                   write, writes)
 from recovery import forget_to_join, peers, put, stop_all
-from releases import BEFORE_HISTORY, unpack
 
 
 def test_all_members_record_and_followers_forward(trio):
@@ -133,20 +132,3 @@ def test_survivor_has_all_history_without_a_quorum_and_after_recoveries(trio):
     leader.start()
     assert leader.client.send("POST", f"/db/undo/{mistake}").status == 200
     assert values(leader) == [1, 2]
-
-
-def test_past_is_refused_below_level_4(make_node, home):
-    unpack(BEFORE_HISTORY[0] / "cluster.tar.xz", home / "cluster")
-    # Without the other members, it stays at the level of that release.
-    node = make_node("-node-id", "n1", "-history", "7d", directory=home / "cluster/n1")
-    node.launch()
-
-    def refusal():
-        try:
-            reply = get(node, "/db/query", "noleader", q="SELECT 1", at=1)
-        except OSError:
-            return None
-        return reply.status != 503 and reply
-
-    reply = eventually(refusal)
-    assert reply.status == 501 and "needs cluster level 4" in reply.text

@@ -114,17 +114,11 @@ def test_full_letters_stop_only_the_user_who_has_filled_them(make_node, auth):
     assert len(listed(node, "user=bob")) == 1
 
 
-@pytest.mark.parametrize("flags", [(), ("-cluster-level-max", "7")])
 @pytest.mark.quick
-def test_selection_reaches_other_nodes_only_if_all_know_it(make_member, auth, flags):
-    first = start(make_member(*auth, *flags))
-    second = start(make_member(*auth, *flags, "-join-as", "root", first=first))
+def test_selection_reaches_other_nodes(make_member, auth):
+    first = start(make_member(*auth))
+    second = start(make_member(*auth, "-join-as", "root", first=first))
     fail(second, (ANN, "a"), (BOB, "a"))
-    resend = failed(first, "POST", "all&user=bob")
+    assert failed(first, "POST", "all&user=bob").json == {"stored": 0, "failed": 1, "skipped": 0}
     discard = failed(first, "DELETE", f"{EVERY}&node=2&user=ann")
-    if flags:
-        assert (resend.status, discard.status) == (503, 503) and "cluster level 8" in discard.text
-        discard = failed(second, "DELETE", f"{EVERY}&node=2&user=ann")
-    else:
-        assert resend.json == {"stored": 0, "failed": 1, "skipped": 0}
     assert discard.json == {"removed": 1} and left(second) == [("bob", "a")]

@@ -110,9 +110,3 @@ def test_backups_load_again_and_plain_sqlite_reads_their_tables(node, tmp_path):
         post(node, ROOT, "/db/execute", ["DROP VIEW my_readings", "DROP TABLE readings"])
         assert "error" not in post(node, ROOT, "/db/load", backup).text
         assert post(node, ANN, "/db/query", [READ]).results[0]["values"] == [[7, 1]]
-
-
-def test_function_needs_level_7(start_node):
-    client = start_node("-cluster-level-max", "6").client
-    assert "no such function" in client.query(["SELECT current_user()"]).text
-    assert "no such function" in client.execute(["CREATE TABLE t AS SELECT current_user()"]).text

@@ -9,11 +9,10 @@ import sqlite_library  # noqa: F401  (before sqlite3)
 import sqlite3
 from client import target
 from guards import BCRYPT_OF_SECRET, ROUTES, ask, basic, user
-from node import ROOT, eventually
+from node import eventually
 from protocols.hrana_socket import HranaSocket
 from protocols.streams import Transaction, statement
 from queues import HOLD
-from releases import unpack
 
 ROOT_LOGIN = basic("root", "pw")
 EVERYTHING = ["read", "insert", "update", "delete"]
@@ -342,28 +341,6 @@ def test_mistyped_limit_keeps_the_node_from_starting(make_node, home):
     node = make_node(*write_users(home, [limited("agent", {"t": ["read"]}, maxrows=1)]))
     node.fail_to_start()
     node.await_log('entry 1: unknown key "maxrows"')
-
-
-def test_limited_user_must_retry_below_the_cluster_level(make_node, home):
-    unpack(ROOT / "tests/released/3d5fd2f/cluster.tar.xz", home / "cluster")
-    # Without the other members, it stays at the level of that release.
-    node = make_node("-node-id", "n1", *write_users(home), directory=home / "cluster/n1")
-    node.launch()
-
-    def query(name):
-        try:
-            return ask(node, "POST", "/db/query?level=none", basic(name, "pw"), ["SELECT 1"])
-        except OSError:
-            return None
-
-    eventually(lambda: (reply := query("root")) and reply.status == 200)
-    reply = query("reader")
-    assert (reply.status, reply.headers["Retry-After"]) == (503, "1")
-    assert "needs cluster level 4" in reply.text
-    socket = HranaSocket(node)
-    assert socket.hello("reader:pw") == "hello_error"
-    assert b"needs cluster level 4" in socket.receive_frame()[1]
-    socket.disconnect()
 
 
 @pytest.mark.parametrize("join", ["JOIN", "CROSS JOIN", "LEFT JOIN"])

@@ -322,10 +322,10 @@ def test_script_stops_after_a_dry_run_that_fails(shell, store, lines):
     assert done.returncode == 1 and store.value("SELECT count(*) FROM items") == 3, done.stdout
 
 
-def test_shell_executes_nothing_on_an_earlier_release():
+def test_shell_executes_nothing_on_a_server_without_dry_runs():
     posted = []
 
-    class Earlier(QuietHandler):
+    class Other(QuietHandler):
         def do_POST(self):
             posted.append(self.path.split("?")[0])
             self.rfile.read(int(self.headers["Content-Length"]))
@@ -333,8 +333,8 @@ def test_shell_executes_nothing_on_an_earlier_release():
             self.send_header("Content-Length", "0")
             self.end_headers()
 
-    server = HttpService(Earlier)
+    server = HttpService(Other)
     host, port = server.address.split(":")
     done = run("-H", host, "-p", port, "-c", ".dry-run DELETE FROM t", "-c", "DELETE FROM t")
     server.close()
-    assert posted == ["/db/dry-run"] and b"earlier release" in done.stdout + done.stderr
+    assert posted == ["/db/dry-run"] and b"404 Not Found" in done.stdout + done.stderr

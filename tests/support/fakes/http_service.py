@@ -14,10 +14,10 @@ class QuietHandler(BaseHTTPRequestHandler):
 
 
 class HttpService:
-    """Serves on a free port until close()."""
+    """Serves on `port`, or on a free one, until close()."""
 
-    def __init__(self, handler, host=HOST, tls=None):
-        self._server = ThreadingHTTPServer((host, 0), handler)
+    def __init__(self, handler, host=HOST, tls=None, port=0):
+        self._server = ThreadingHTTPServer((host, port), handler)
         self._server.daemon_threads = True
         if tls is not None:
             self._server.socket = tls.wrap_socket(self._server.socket, server_side=True)

@@ -53,6 +53,22 @@ class ChangeQueueTest : public ::testing::Test {
   std::unique_ptr<ChangeQueue> queue_;
 };
 
+// The parts of each entry as one change, without a last entry whose end is missing.
+std::vector<Change> joined(const std::vector<Change>& parts) {
+  std::vector<Change> whole;
+  for (const Change& each : parts) {
+    if (!whole.empty() && whole.back().continues) {
+      whole.back().rows += ',' + each.rows;
+      whole.back().continues = each.continues;
+    } else {
+      whole.push_back(each);
+    }
+  }
+  EXPECT_TRUE(whole.empty() || !whole.front().continues);
+  if (!whole.empty() && whole.back().continues) whole.pop_back();
+  return whole;
+}
+
 TEST_F(ChangeQueueTest, ReturnsChangesInOrder) {
   open();
   for (const std::uint64_t index : {3, 4, 9}) ASSERT_TRUE(add(index).ok());
@@ -172,7 +188,7 @@ TEST_F(ChangeQueueTest, AnEntryWithManyRowsComesInParts) {
   EXPECT_EQ(queue_->length(), 3u);
   const Position sent{raft::Index(4), raft::Index(5), 2};
   EXPECT_THAT(indexes_of(queue_->read(sent, kEnd, SIZE_MAX, SIZE_MAX)->changes), ElementsAre(5, 6));
-  EXPECT_EQ(queue_->missed_after({raft::Index(4)}, false)->changes.front().rows,
+  EXPECT_EQ(joined(queue_->missed_after({raft::Index(4)})->changes).front().rows,
             R"({"op":"0"},{"op":"1"},{"op":"2"})");
   // If a snapshot replaces the rest, the next entry takes its place.
   ASSERT_TRUE(queue_->add({part(7, 0, true)}, raft::Index(6)).ok());
@@ -254,9 +270,8 @@ TEST_F(ChangeQueueTest, NoChangeIsLostInACrash) {
       Result<ChangeQueue::Reading> next =
           queue.read({raft::Index(known)}, kEnd, SIZE_MAX, SIZE_MAX);
       ASSERT_TRUE(next.ok()) << next.error().text();
-      ASSERT_TRUE(join_parts(next->changes));
       auto expected = all.upper_bound(known);
-      for (const Change& change : next->changes) {
+      for (const Change& change : joined(next->changes)) {
         // A crash may forget what was delivered, but not bring it back.
         while (expected != all.end() && expected->first < change.index.value() &&
                (expected->second.empty() || expected->first <= delivered)) {

@@ -19,20 +19,26 @@ TEST(ReleaseTest, IsReadAsItWasWritten) {
 }
 
 TEST(ReleaseTest, ANodeNeedsTheLevelOfTheCluster) {
-  const Release own{3, 2, "3.55.0"};
-  EXPECT_TRUE(check_release({2, 2, "3.55.0"}, own).ok());
-  EXPECT_TRUE(check_release({9, 1, "3.55.0"}, own).ok());
-  EXPECT_THAT(check_release({1, 1, "3.55.0"}, own).text(),
-              HasSubstr("has level 2, and the other node's release supports 1"));
+  const Release own{13, 12, "3.55.0"};
+  EXPECT_TRUE(check_release({12, 12, "3.55.0"}, own).ok());
+  EXPECT_TRUE(check_release({19, 1, "3.55.0"}, own).ok());
+  EXPECT_THAT(check_release({11, 11, "3.55.0"}, own).text(),
+              HasSubstr("has level 12, and the other node's release supports 11"));
+}
+
+TEST(ReleaseTest, AReleaseBeforeThePreviousOneIsRefusedAtAnyLevel) {
+  const Release own{.level = 5};
+  EXPECT_THAT(check_release({kLevelServed - 1, 5, {}}, own).text(), HasSubstr("or stop all nodes"));
+  EXPECT_TRUE(check_release({kLevelServed, 5, {}}, own).ok());
 }
 
 TEST(ReleaseTest, NodesAtOneLevelNeedTheSameSqlite) {
-  const Release own{3, 2, "3.55.0"};
-  EXPECT_THAT(check_release({3, 2, "3.40.1"}, own).text(),
+  const Release own{13, 12, "3.55.0"};
+  EXPECT_THAT(check_release({13, 12, "3.40.1"}, own).text(),
               HasSubstr("runs SQLite 3.55.0, and the other node 3.40.1"));
   // A node at a lower or higher level changes to the other SQLite at the same entry.
-  EXPECT_TRUE(check_release({3, 1, "3.40.1"}, own).ok());
-  EXPECT_TRUE(check_release({3, 3, "3.60.0"}, own).ok());
+  EXPECT_TRUE(check_release({13, 11, "3.40.1"}, own).ok());
+  EXPECT_TRUE(check_release({13, 13, "3.60.0"}, own).ok());
 }
 
 }  // namespace

@@ -273,17 +273,12 @@ TEST_F(ReaderPoolTest, CloseFailsLargeReadsThatWait) {
   EXPECT_EQ(status.text(), "store not open");
 }
 
-TEST_F(ReaderPoolTest, ReadersKnowAlterColumnFromTheFourthLevel) {
-  const auto error_at = [this](std::uint32_t level) {
-    pool_->set_level(level);
-    std::promise<std::string> text;
-    pool_->submit([&text](const Result<ReaderPool::Reader>& reader) {
-      text.set_value(value(*reader, "ALTER TABLE t ALTER b TO b"));
-    });
-    return text.get_future().get();
-  };
-  EXPECT_EQ(error_at(command::kThirdLevel), "near \"TO\": syntax error");
-  EXPECT_EQ(error_at(command::kFourthLevel), "no such column: b");
+TEST_F(ReaderPoolTest, ReadersKnowAlterColumn) {
+  std::promise<std::string> text;
+  pool_->submit([&text](const Result<ReaderPool::Reader>& reader) {
+    text.set_value(value(*reader, "ALTER TABLE t ALTER b TO b"));
+  });
+  EXPECT_EQ(text.get_future().get(), "no such column: b");
 }
 
 TEST_F(ReaderPoolTest, ReadThatIgnoresItsEndIsCutOffAndThenNotAwaited) {

@@ -27,15 +27,14 @@ TEST(RequestRulesTest, CompileErrorEndsNativeTransactionAtLevelThree) {
   EXPECT_TRUE(applied_at(3, {.native = true}).compile_error_ends_transaction);
 }
 
-TEST(RequestRulesTest, TrialLeavesGroupAsMembersDoUnlessItOnlyTakesTime) {
+TEST(RequestRulesTest, TrialLeavesGroupAsMembersDo) {
   EXPECT_TRUE(grouped_for(Purpose::kApply).imitates_autocommit);
   EXPECT_TRUE(grouped_for(Purpose::kTrial).imitates_autocommit);
-  EXPECT_FALSE(grouped_for(Purpose::kTiming).imitates_autocommit);
 }
 
 TEST(RequestRulesTest, VacuumIntoRunsOnlyWhenAppliedOrReplayed) {
   EXPECT_FALSE(grouped_for(Purpose::kApply).skips_copies);
-  for (const Purpose purpose : {Purpose::kHistory, Purpose::kTrial, Purpose::kTiming}) {
+  for (const Purpose purpose : {Purpose::kHistory, Purpose::kTrial}) {
     EXPECT_TRUE(grouped_for(purpose).skips_copies);
     EXPECT_FALSE(grouped_for(purpose, {.transaction = true, .replayed = true}).skips_copies);
   }

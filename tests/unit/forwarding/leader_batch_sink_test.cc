@@ -40,7 +40,6 @@ class FakeLog final : public LeaderBatchSink::Log {
   void pass_over(raft::RaftId heir) override { passed_over_.set_value(heir); }
   std::string pass() override { return "mine"; }
   raft::RaftId raft_id() override { return kSelf; }
-  std::uint32_t cluster_level() override { return command::kFourthLevel; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override {
     written_.push_back(batch + " " + std::to_string(place.epoch) + " " +

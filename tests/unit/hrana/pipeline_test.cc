@@ -47,7 +47,7 @@ class PipelineTest : public ::testing::Test {
 };
 
 TEST_F(PipelineTest, TransactionBeginsWithFirstStatementAndContinuesWithBaton) {
-  execute({"BEGIN IMMEDIATE"});
+  execute({"BEGIN"});
   EXPECT_THAT(database->asked, IsEmpty());
   execute({"a"});
   execute({"b", "COMMIT", "c"});
@@ -72,15 +72,13 @@ TEST_F(PipelineTest, NoStatementRunsOutsideTransactionThatCannotBegin) {
   EXPECT_THAT(database->asked, ElementsAre("begin a", "begin b", "begin SAVEPOINT s"));
 }
 
-TEST_F(PipelineTest, ImmediateTransactionAsksForTheLockFromLevelFour) {
-  database->is_fourth_level = true;
+TEST_F(PipelineTest, ImmediateTransactionAsksForTheLock) {
   execute({"BEGIN EXCLUSIVE"});
   execute({"a", "COMMIT", "BEGIN", "b"});
   EXPECT_THAT(database->asked, ElementsAre("lock a", "commit", "begin b"));
 }
 
 TEST_F(PipelineTest, ImmediateTransactionThatGetsNoLockCommitsNothing) {
-  database->is_fourth_level = true;
   database->begins_fail = {Code::kFull, "no lock"};
   EXPECT_THAT(execute({"BEGIN IMMEDIATE", "debit"}), HasSubstr("SQLITE_BUSY"));
   database->begins_fail = {};
@@ -89,19 +87,16 @@ TEST_F(PipelineTest, ImmediateTransactionThatGetsNoLockCommitsNothing) {
 }
 
 TEST_F(PipelineTest, ExpiredTransactionFailsAllStatementsUntilItIsEnded) {
-  for (const bool is_fourth_level : {false, true}) {
-    for (const char* end : {"ROLLBACK", "COMMIT"}) {
-      database = std::make_shared<ScriptedDatabase>();
-      database->is_fourth_level = is_fourth_level;
-      execute({"BEGIN", "a"});
-      database->steps_end = State::kGone;
-      EXPECT_THAT(execute({"b", "c"}), HasSubstr("STREAM_EXPIRED"));
-      EXPECT_EQ(status, 200);
-      EXPECT_THAT(execute({"d"}), HasSubstr("send ROLLBACK"));
-      EXPECT_EQ(execute({end}).find("error") == std::string::npos, end == std::string("ROLLBACK"));
-      execute({"e"});
-      EXPECT_THAT(database->asked, ElementsAre("begin a", "step b", "run e"));
-    }
+  for (const char* end : {"ROLLBACK", "COMMIT"}) {
+    database = std::make_shared<ScriptedDatabase>();
+    execute({"BEGIN", "a"});
+    database->steps_end = State::kGone;
+    EXPECT_THAT(execute({"b", "c"}), HasSubstr("STREAM_EXPIRED"));
+    EXPECT_EQ(status, 200);
+    EXPECT_THAT(execute({"d"}), HasSubstr("send ROLLBACK"));
+    EXPECT_EQ(execute({end}).find("error") == std::string::npos, end == std::string("ROLLBACK"));
+    execute({"e"});
+    EXPECT_THAT(database->asked, ElementsAre("begin a", "step b", "run e"));
   }
 }
 
@@ -198,14 +193,12 @@ TEST_F(PipelineTest, ConflictIsBusyAndOneRollbackSucceedsAfterIt) {
 TEST_F(PipelineTest, LastReleaseCommitsTransactionThatSavepointBegan) {
   execute({"SAVEPOINT s", "a", "RELEASE s", "BEGIN", "SAVEPOINT t", "RELEASE t"});
   send(R"({"type":"close"})");
-  EXPECT_THAT(database->asked,
-              ElementsAre("begin SAVEPOINT s", "step a", "step RELEASE s", "commit",
-                          "begin SAVEPOINT t", "step RELEASE t", "rollback"));
+  EXPECT_THAT(database->asked, ElementsAre("begin SAVEPOINT s", "step a", "commit",
+                                           "begin SAVEPOINT t", "step RELEASE t", "rollback"));
   EXPECT_EQ(baton, "null");
 }
 
 TEST_F(PipelineTest, LastReleaseThatIsRefusedKeepsAllSavepoints) {
-  database->is_fourth_level = true;
   database->commits_end = State::kOpen;
   execute({"SAVEPOINT s", "SAVEPOINT S", "RELEASE s", "SAVEPOINT t", "RELEASE s"});
   database->commits_end = State::kCommitted;
@@ -216,7 +209,6 @@ TEST_F(PipelineTest, LastReleaseThatIsRefusedKeepsAllSavepoints) {
 }
 
 TEST_F(PipelineTest, DeferralReachesOnlyTheNextTransaction) {
-  database->is_fourth_level = true;
   const std::string pragma = "PRAGMA defer_foreign_keys=1";
   execute({pragma});
   execute({"BEGIN", "a", "b", "COMMIT", "BEGIN", "c", "COMMIT", pragma, "d", "BEGIN", "e"});
@@ -226,15 +218,15 @@ TEST_F(PipelineTest, DeferralReachesOnlyTheNextTransaction) {
 }
 
 TEST_F(PipelineTest, WholeTransactionInScriptIsOneRequest) {
-  script("a; BEGIN; b; c; COMMIT; BEGIN; d; ROLLBACK");
-  EXPECT_THAT(database->asked, ElementsAre("run a;", "atomic b; c;", "begin d;", "rollback"));
+  script("a; BEGIN; b; c; COMMIT; BEGIN; d");
+  EXPECT_THAT(database->asked, ElementsAre("run a;", "atomic b; c;", "begin d"));
 }
 
 TEST_F(PipelineTest, FailedWholeTransactionCannotBeCommittedLater) {
   EXPECT_THAT(script("BEGIN; a; bad; COMMIT; b"), HasSubstr("SQLite error: failed"));
   EXPECT_THAT(execute({"c"}), HasSubstr("send ROLLBACK"));
   EXPECT_THAT(execute({"COMMIT"}), HasSubstr("cannot commit"));
-  EXPECT_THAT(database->asked, ElementsAre("atomic a; bad;"));
+  EXPECT_THAT(database->asked, ElementsAre("run BEGIN; a; bad; COMMIT; b"));
 }
 
 TEST_F(PipelineTest, BatchWhoseStepsGoOnAfterErrorUsesBranch) {
@@ -259,18 +251,16 @@ TEST_F(PipelineTest, StoredTextsAndForeignKeysTravelInBaton) {
   const std::string use = R"({"type":"execute","stmt":{"sql_id":5}})";
   EXPECT_THAT(send(use + R"(,{"type":"close_sql","sql_id":5},)" + use),
               HasSubstr("no text is stored"));
-  EXPECT_THAT(database->asked, ElementsAre("run a"));
+  EXPECT_THAT(database->asked, ElementsAre("begin PRAGMA foreign_keys = 0", "commit", "run a"));
 }
 
-TEST_F(PipelineTest, PragmaForeignKeysInTransactionReachesItsBranchFromLevelFour) {
-  database->is_fourth_level = true;
+TEST_F(PipelineTest, PragmaForeignKeysInTransactionReachesItsBranch) {
   execute({"BEGIN", "PRAGMA foreign_keys=0", "a", "PRAGMA foreign_keys=1", "COMMIT"});
   EXPECT_THAT(database->asked, ElementsAre("begin PRAGMA foreign_keys=0", "step a",
                                            "step PRAGMA foreign_keys=1", "commit"));
 }
 
 TEST_F(PipelineTest, EachRequestAndCallCarriesItsSender) {
-  database->is_fourth_level = true;
   const Client limited{.user = "ann", .sender = {"ann", sqlite::UserLimits::encode({}, 1)}};
   script("a", limited);
   script("b; c", limited);
@@ -288,7 +278,6 @@ TEST_F(PipelineTest, RequestThatFailsAsAWholeHasNoStepThatSucceeded) {
                   {"condition":{"type":"ok","step":0},"stmt":{"sql":"a"}},
                   {"condition":{"type":"ok","step":1},"stmt":{"sql":"COMMIT"}}]}})"),
               HasSubstr(R"("step_results":[null,null,null])"));
-  database->is_fourth_level = true;
   EXPECT_THAT(script("BEGIN; a; COMMIT"), HasSubstr("too many rows"));
   EXPECT_THAT(execute({"ROLLBACK"}), Not(HasSubstr("error")));
 }

@@ -73,7 +73,6 @@ class ScriptedDatabase final : public Database,
   Status check_size(std::size_t, bool) const override { return {}; }
   void end_reads_with_client() override { asked_before_reads_end = asked.size(); }
   bool stream(CursorRead /*read*/) override { return false; }
-  bool has_fourth_level() const override { return is_fourth_level; }
   std::optional<bool> first_foreign_keys() const override { return std::nullopt; }
   void post(std::move_only_function<void()> work) override { posted_.push_back(std::move(work)); }
 
@@ -81,7 +80,6 @@ class ScriptedDatabase final : public Database,
   std::vector<command::User> senders;  // of each request and each call
   std::string request_error;           // if set, each request fails as a whole
   std::size_t asked_before_reads_end = 0;
-  bool is_fourth_level = false;
   Status runs_fail;
   Status begins_fail;
   transactions::State steps_end = transactions::State::kOpen;

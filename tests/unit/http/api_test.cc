@@ -138,8 +138,7 @@ TEST_F(ApiTest, ReportsUnopenedStore) {
   EXPECT_EQ(ask("POST /demote", R"({"id":"a"})"), R"(503 {"error":"store not open"})");
   EXPECT_EQ(ask("GET /nodes?ver=2"), "503 store nodes: store not open\n");
   EXPECT_EQ(ask("GET /leader"), R"(503 {"error":"leader not found"})");
-  EXPECT_EQ(ask("POST /leader?wait"),
-            R"(503 {"error":"store not open","message":"stepdown: store not open"})");
+  EXPECT_EQ(ask("POST /leader?wait"), R"(503 {"error":"store not open"})");
   EXPECT_EQ(ask("GET /readyz"), "503 [+]node ok\n[+]leader does not exist");
   EXPECT_EQ(ask("GET /readyz?noleader"), "200 [+]node ok");
 }

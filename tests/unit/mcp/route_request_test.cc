@@ -85,10 +85,6 @@ TEST(RouteRequestTest, TakesWhatApplicationsMakeOfTheArguments) {
 TEST(RouteRequestTest, RangeCoversTheCallersWritesUnlessItNamesAUser) {
   EXPECT_EQ(made("undo", R"({"write":"7-9","skip":1})"), "/db/undo/7-9?skip=1&user=&mcp");
   EXPECT_EQ(made("preview_undo", R"({"write":"7-9","user":"app"})"), "/db/undo/7-9?user=app");
-  const std::string range = R"({"write":"7-9"})";
-  const auto below_level = route_request(*find_tool("undo"), *json::JsonView::parse(range),
-                                         {.marks_tool_requests = false});
-  EXPECT_THAT(below_level.status().text(), HasSubstr("until all members are upgraded"));
 }
 
 }  // namespace

@@ -96,8 +96,6 @@ TEST(ToolResultTest, RetryGetsOnlyTheNameOfItsOriginal) {
       {200, {}, {{"Idempotency-Replayed", "true"}}, R"({"raft_index":7})"});
   const Tool& write = *find_tool("write");
   EXPECT_THAT(result_of(write, replayed, {}).text, StartsWith("Stored as write 7 by an earlier"));
-  EXPECT_THAT(result_of(write, replayed, {.retry_names_original = false}).text,
-              StartsWith("Stored by an earlier"));
 }
 
 TEST(ToolResultTest, TheHeaderProvesThatNothingIsStored) {

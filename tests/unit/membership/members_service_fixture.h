@@ -253,7 +253,8 @@ class FakeGroup final : public MembershipLog {
 
  private:
   // At first, the cluster has the highest level that its members support.
-  command::Release release_ GUARDED_BY(mutex_){.level_max = command::kFirstLevel};
+  command::Release release_ GUARDED_BY(mutex_){.level_max = command::kLevelServed,
+                                               .level = command::kLevelServed};
   replica::Membership now() REQUIRES(mutex_) {
     std::map<raft::RaftId, snapshot::Member> members;
     raft::Members parts;

@@ -90,42 +90,50 @@ TEST_F(MembersServiceTest, CallbackRunsAtEachCheck) {
 // The cluster's level.
 
 TEST_F(MembersServiceTest, TheLevelRisesWhenAllMembersSupportIt) {
-  const LiveNode second(kSecond, 0, 2);
-  const LiveNode third(kThird, 0, 3);
+  const LiveNode second(kSecond, 0, 9);
+  const LiveNode third(kThird, 0, 10);
   membership_log_.add(kSecond, "two", second.address());
   membership_log_.add(kThird, "three", third.address());
-  membership_log_.support(2);
+  membership_log_.support(9);
   service();
   membership_log_.await_told(1);
-  EXPECT_THAT(told(), ElementsAre("level 2"));
+  EXPECT_THAT(told(), ElementsAre("level 9"));
+}
+
+TEST_F(MembersServiceTest, LevelOfAnOlderReleaseRisesAtOnceThoughMembersAreAbsent) {
+  membership_log_.raise_level(5);
+  (void)told();
+  service();
+  membership_log_.await_told(3);
+  EXPECT_THAT(told(), ElementsAre("level 6", "level 7", "level 8"));
 }
 
 TEST_F(MembersServiceTest, MemberOfEarlierReleaseKeepsLevel) {
-  LiveNode second(kSecond, 0, 2);
-  LiveNode third(kThird, 0, 1);
+  LiveNode second(kSecond, 0, 9);
+  LiveNode third(kThird, 0, 8);
   membership_log_.add(kSecond, "two", second.address());
   membership_log_.add(kThird, "three", third.address());
-  membership_log_.support(2);
+  membership_log_.support(9);
   service();
   while (second.asked() < 2 || third.asked() < 2) look();
   EXPECT_THAT(told(), IsEmpty());
 }
 
 TEST_F(MembersServiceTest, NodeWithoutSupportForLevelCannotJoin) {
-  membership_log_.raise_level(3);
+  membership_log_.raise_level(9);
   (void)told();
-  membership_log_.support(3);
+  membership_log_.support(9);
   peer::JoinRequest early = request(kNowhere);
-  early.identity.release = {2, 1, {}};
+  early.identity.release = {8, 1, {}};
   EXPECT_THAT(
       join(early),
-      StartsWith("refused: this cluster has level 3, and the other node's release supports 2"));
+      StartsWith("refused: this cluster has level 9, and the other node's release supports 8"));
   EXPECT_THAT(told(), IsEmpty());
 }
 
 TEST_F(MembersServiceTest, NodeWithOtherSqliteVersionCannotJoin) {
   peer::JoinRequest other = request(kNowhere);
-  other.identity.release.sqlite = "3.40.1";
+  other.identity.release = {.level = command::kLevelServed, .sqlite = "3.40.1"};
   EXPECT_THAT(join(other), HasSubstr("the other node 3.40.1: all members need the same"));
   EXPECT_THAT(told(), IsEmpty());
 }

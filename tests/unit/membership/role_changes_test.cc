@@ -19,7 +19,6 @@ using ::testing::IsEmpty;
 class RoleChangesTest : public MembersServiceTest {
  protected:
   RoleChangesTest() {
-    membership_log_.raise_level(command::kSeventhLevel);
     membership_log_.match(kSelf, 10);
     told();
   }
@@ -83,14 +82,6 @@ TEST_F(RoleChangesTest, ChangesNothingThatIsSoOrImpossible) {
   begin("one", false);
   EXPECT_EQ(outcome_, "invalid: need at least one voter in configuration");
   EXPECT_THAT(told(), IsEmpty());
-}
-
-TEST_F(RoleChangesTest, DemotionNeedsLevelSeven) {
-  membership_log_.raise_level(command::kSixthLevel);
-  begin("two", false);
-  EXPECT_EQ(outcome_,
-            "invalid: demoting a voter needs cluster level 7. The level rises once all members run "
-            "this release or a later one, without -cluster-level-max");
 }
 
 TEST_F(RoleChangesTest, WaitingChangeEndsWithLeadershipOrStop) {

@@ -174,11 +174,10 @@ TEST(PeerProtocolTest, ReplayedRequestsOfBatchSurviveEncoding) {
   EXPECT_FALSE(decode_batch_results(BytesView("\x12\x00\x18\x03", 4)).has_value());
 }
 
-TEST(PeerProtocolTest, LocalErrorsOfBatchAreMarkedOnRequest) {
+TEST(PeerProtocolTest, LocalErrorsOfBatchAreMarked) {
   BatchResults results;
   results.results.emplace_back().statements.push_back({.error = "here", .is_local = true});
-  EXPECT_FALSE(decode_batch_results(encode(results, true))->results[0].failed_everywhere());
-  EXPECT_TRUE(decode_batch_results(encode(results))->results[0].failed_everywhere());
+  EXPECT_FALSE(decode_batch_results(encode(results))->results[0].failed_everywhere());
   EXPECT_FALSE(decode_batch_results(BytesView("\x12\x00\x28\x00", 4)).has_value());
 }
 

@@ -107,10 +107,9 @@ class SnapshotSourceTest : public testing::Test {
   }
 
   // Each blocks until there is a result.
-  Result<SnapshotOffer> offer(raft::RaftId to, bool takes_incoming = true) {
+  Result<SnapshotOffer> offer(raft::RaftId to) {
     std::promise<Result<SnapshotOffer>> offered;
-    source().offer(to, takes_incoming,
-                   [&](Result<SnapshotOffer> what) { offered.set_value(std::move(what)); });
+    source().offer(to, [&](Result<SnapshotOffer> what) { offered.set_value(std::move(what)); });
     return offered.get_future().get();
   }
   std::future<Result<Bytes>> ask(std::uint64_t id, std::uint64_t offset = 0,
@@ -247,16 +246,6 @@ TEST_F(SnapshotSourceTest, SnapshotDuringLoadIncludesReceivedPartOfFile) {
   EXPECT_EQ(part(offered->id, 14, SnapshotFile::kIncoming), "");
 }
 
-TEST_F(SnapshotSourceTest, SnapshotDuringLoadIsNotSentToEarlierRelease) {
-  content_.record_.state.incoming = {7, 1000, raft::Term(3)};
-  ASSERT_TRUE(offer(kThird).ok());
-  const Result<SnapshotOffer> offered = offer(kSecond, false);
-  ASSERT_FALSE(offered.ok());
-  EXPECT_EQ(offered.error().code(), Code::kUnavailable);
-  content_.record_.state.incoming.reset();
-  EXPECT_TRUE(offer(kSecond, false).ok());
-}
-
 TEST_F(SnapshotSourceTest, UnannouncedSnapshotCountsAsFailed) {
   source().announced(kSecond, false);
   EXPECT_THAT(told(), ElementsAre("2 failed"));
@@ -290,7 +279,7 @@ TEST_F(SnapshotSourceTest, AMemberThatWaitsForThisNodeIsNotSilent) {
   content_.waits_ = true;
   source().announced(kSecond, true);
   std::optional<SnapshotOffer> offered;
-  source().offer(kSecond, true, [&](Result<SnapshotOffer> what) { offered = *what; });
+  source().offer(kSecond, [&](Result<SnapshotOffer> what) { offered = *what; });
   pass(options_.silence_max * 2);
   EXPECT_THAT(told(), ElementsAre("freeze"));
   content_.finish_freezing();
@@ -483,8 +472,7 @@ TEST_F(SnapshotSourceTest, CloseDoesNotWaitForRateLimit) {
 TEST_F(SnapshotSourceTest, FileFrozenAfterCloseIsReleased) {
   content_.waits_ = true;
   std::string why;
-  source().offer(kSecond, true,
-                 [&](const Result<SnapshotOffer>& what) { why = what.error().text(); });
+  source().offer(kSecond, [&](const Result<SnapshotOffer>& what) { why = what.error().text(); });
   source().close();
   content_.finish_freezing();
   EXPECT_EQ(why, "this snapshot is not held any more");

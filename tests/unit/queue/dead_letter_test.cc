@@ -98,7 +98,7 @@ TEST(DeadLetter, IsNotDiscardedByOneOfSeveralErrors) {
   const auto shortened = command::decode_result(dedup::kept_result(result, 10, true));
   EXPECT_FALSE(is_discarded_by_its_error(letter_of(*shortened)));
   command::RequestFlags imposed;
-  impose_transaction(imposed, command::kLevelMax);
+  impose_transaction(imposed);
   EXPECT_FALSE(is_discarded_by_its_error(letter_of(results_like("x"), imposed)));
 }
 

@@ -41,7 +41,6 @@ class FakeConsensus final : public replica::BatchSink {
   FakeConsensus(std::uint64_t seed, Faults faults);
 
   raft::RaftId raft_id() override { return raft::RaftId(1); }
-  std::uint32_t cluster_level() override { return command::kFourthLevel; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override

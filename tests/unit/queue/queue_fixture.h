@@ -79,7 +79,6 @@ struct Sent {
 class FakeTarget final : public replica::BatchSink {
  public:
   raft::RaftId raft_id() override { return raft::RaftId(1); }
-  std::uint32_t cluster_level() override { return command::kFourthLevel; }
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override EXCLUDES(mutex_);
   void confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) override

@@ -41,8 +41,6 @@ class CrashHistory : public SpooledQueue {
       case 5:
         cluster.apply_here();
         cluster.bytes_with_extra = random.chance(0.3) ? 0 : random.below(3000);
-        cluster.announced_level =
-            cluster.bytes_with_extra > 0 ? command::kFifthLevel : cluster.nodes.level;
         return;
       case 6:
         if (random.chance(0.3)) cluster.has_leader = random.chance(0.7);

@@ -23,7 +23,6 @@ class ModelCluster final : public replica::BatchSink {
   ModelCluster();
 
   raft::RaftId raft_id() override { return self; }
-  std::uint32_t cluster_level() override { return announced_level.value_or(nodes.level); }
   replica::WriterLoad writer_load(TimePoint) override {
     return {.is_busy_with_other_writes = runs_long_write, .in_flight_bytes_max = bytes_with_extra};
   }
@@ -51,8 +50,7 @@ class ModelCluster final : public replica::BatchSink {
   void rejoin();
 
   raft::RaftId self{1};
-  dedup::KnownNodes nodes{{{self, "node"}}, {}, command::kFourthLevel};
-  std::optional<std::uint32_t> announced_level;  // if the node's view lags behind its state
+  dedup::KnownNodes nodes{{{self, "node"}}, {}, command::kLevelMax};
   bool has_leader = true;
   bool runs_long_write = false;
   bool has_fault = true;

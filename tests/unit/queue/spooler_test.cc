@@ -121,18 +121,6 @@ TEST_F(SpoolerTest, FailedSyncConfirmsNothing) {
   EXPECT_EQ(failure.code(), Code::kFailed);
 }
 
-TEST_F(SpoolerTest, RequestKeepsItsTimeOfAcceptanceFromLevelFour) {
-  const auto accepted = std::chrono::floor<std::chrono::milliseconds>(clock.wall_now());
-  push("a");
-  clock.advance(1h);
-  restart();
-  settle();
-  cluster.nodes.level = command::kThirdLevel;
-  push("b");
-  settle();
-  EXPECT_THAT(cluster.times, ElementsAre(accepted.time_since_epoch().count(), 0));
-}
-
 TEST_F(SpoolerTest, MostSyncsLeaveTheHeaderAlone) {
   limits.waiting = {.timeout = 1s};
   options.spool.segment_bytes = 1 << 20;
@@ -203,7 +191,6 @@ TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileTheLeaderCommitsLateAndTakesASnapshot
   const std::string request(200, 'x');
   limits = {};
   options.spool.segment_bytes = 4 << 20;
-  cluster.announced_level = command::kFifthLevel;
   cluster.bytes_with_extra = 32 << 20;
   restart();
   // Senders try every 5 ms.
@@ -230,7 +217,6 @@ TEST_F(SpoolerTest, AdmitsAtAnEvenPaceWhileTheLeaderCommitsLateAndTakesASnapshot
 
 TEST_F(SpoolerTest, ExtraBatchesOfABacklogDoNotWait) {
   limits.waiting.capacity = 100;
-  cluster.announced_level = command::kFifthLevel;
   restart();
   cluster.runs_long_write = true;
   push("first");
@@ -527,25 +513,19 @@ TEST_F(SpoolerTest, FailedRequestStaysInTheSpoolUntilItsLetterIsWritten) {
   EXPECT_THAT(letters(), ElementsAre("bad"));
 }
 
-TEST_F(SpoolerTest, FormerMembersSpoolNeedsLevelFour) {
+TEST_F(SpoolerTest, RequestKeepsItsTimeOfAcceptance) {
+  const auto accepted = std::chrono::floor<std::chrono::milliseconds>(clock.wall_now());
   push("a");
-  cluster.rejoin();
+  clock.advance(1h);
   restart();
   settle();
-  push("b");
-  cluster.nodes.level = command::kThirdLevel;
-  cluster.rejoin();
-  restart();
-  settle();
-  EXPECT_THAT(cluster.executed, ElementsAre("a"));
-  EXPECT_THAT(letters(), ElementsAre("b?"));
+  EXPECT_THAT(cluster.times, ElementsAre(accepted.time_since_epoch().count()));
 }
 
-TEST_F(SpoolerTest, ReplayTakesTheClusterLevelFromTheStateWithThePositions) {
+TEST_F(SpoolerTest, ReplayAfterARejoinKeepsTheTimeOfAcceptance) {
   const auto accepted = std::chrono::floor<std::chrono::milliseconds>(clock.wall_now());
   push("a");
   cluster.rejoin();
-  cluster.announced_level = command::kFirstLevel;
   restart();
   settle();
   EXPECT_THAT(cluster.executed, ElementsAre("a"));

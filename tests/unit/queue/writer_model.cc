@@ -33,8 +33,6 @@ WriterModel::WriterModel(Options options, World& world, const Clock& clock)
       clock_(clock),
       resources_{.free_bytes = options.free_bytes, .database_bytes = kDatabaseBytes} {}
 
-std::uint32_t WriterModel::cluster_level() { return command::kLevelMax; }
-
 replica::WriterLoad WriterModel::writer_load(TimePoint now) {
   replica::WriterLoad load = writer_time_.load(now);
   load.in_flight_bytes_max = load_.is_heavy(now) ? resources_.in_flight_bytes_max() : 0;

@@ -58,7 +58,6 @@ class WriterModel final : public replica::BatchSink {
   WriterModel(Options options, World& world, const Clock& clock);
 
   raft::RaftId raft_id() override { return raft::RaftId(1); }
-  std::uint32_t cluster_level() override;
   replica::WriterLoad writer_load(TimePoint now) override;
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;

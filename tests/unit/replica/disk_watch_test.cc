@@ -21,7 +21,7 @@ TEST(DiskWatchTest, FollowerNeedsSpaceForTheWalAndForJournalsThatAreGone) {
     clock.advance(std::chrono::seconds(1));
     EXPECT_TRUE(watch.has_free_space());
     leader.free_bytes += journal_bytes;
-    return watch.spare_bytes({.wal_bytes = 50 + wal_growth}).ok();
+    return watch.check_fit({.wal_bytes = 50 + wal_growth}).ok();
   };
   EXPECT_TRUE(fits(0, 40));
   EXPECT_FALSE(fits(0, 60));

@@ -163,6 +163,7 @@ TEST_F(ProposerTest, DeleteMustFitIntoTheReserveOfFullFollowers) {
   write("INSERT INTO t SELECT zeroblob(900) FROM generate_series(1, 12000)");
   finish();
   resources_.is_majority_full = true;
+  followers_free_bytes_ = resources_.reserve_bytes() / 2;
   write("DELETE FROM t WHERE rowid % 4 = 0");
   write("DELETE FROM t WHERE rowid % 4 = 0 AND rowid < 4000");
   finish();

@@ -166,7 +166,7 @@ class StoreClusterTest : public ::testing::Test {
     }
     for (Peer& peer : peers_) {
       peer.store->member().found("a cluster", founders, &peer == &peers_.back(), true,
-                                 command::kFirstLevel);
+                                 command::kLevelServed);
     }
   }
   // A connected leader, whether or not the cluster has its data.
@@ -259,7 +259,7 @@ TEST_F(StoreClusterTest, FoundersBeginTogether) {
   }
   for (Peer& peer : peers_)
     peer.store->member().found("a cluster", founders, &peer == &peers_.back(), false,
-                               command::kFirstLevel);
+                               command::kLevelServed);
   create_table();
   for (Peer& peer : peers_) {
     wait_until([&] { return peer.store->member().leader().has_value(); });
@@ -276,7 +276,7 @@ TEST_F(StoreClusterTest, AFounderMayHaveVotedForAnotherOneBefore) {
     founders.emplace(peer.store->member().raft_id(), entry_of(peer).member);
   }
   Store& first = *peers_.front().store;
-  first.member().found("a cluster", founders, true, false, command::kFirstLevel);
+  first.member().found("a cluster", founders, true, false, command::kLevelServed);
   for (Peer& peer : peers_) {
     wait_until([&] { return peer.store->report().raft.term > raft::Term(1); });
   }
@@ -284,7 +284,7 @@ TEST_F(StoreClusterTest, AFounderMayHaveVotedForAnotherOneBefore) {
   for (Peer& peer : peers_) {
     if (peer.store.get() != &first) {
       peer.store->member().found("a cluster", founders, &peer == &peers_.back(), false,
-                                 command::kFirstLevel);
+                                 command::kLevelServed);
     }
   }
   Store& last = *peers_.back().store;

@@ -39,7 +39,7 @@ TEST_F(WatchCommandTest, GoesOnAtAnotherHostWithoutRepeatingAResult) {
   sender_.dead_hosts = {"b:1"};
   sender_.respond(200, "event: unavailable\ndata: {\"error\":\"no leader\"}\n\n");
   sender_.respond(502, "");
-  sender_.respond(404, "");
+  sender_.respond(503, "");
   sender_.respond(200, event(2) + "event: new\ndata: x\n\n" + event(3));
   sender_.respond(403, "no\n");
   EXPECT_EQ(run(), "n\n1\nn\n2\nn\n3\nERR! server responded with 403 Forbidden: no\n");
@@ -64,7 +64,7 @@ TEST_F(WatchCommandTest, WithBailAnyErrorEndsIt) {
 TEST_F(WatchCommandTest, SaysWhyItCannotBegin) {
   EXPECT_EQ(run(".watch ;"), "ERR! usage: .watch SQL\n");
   sender_.respond(404, "");
-  EXPECT_THAT(run(), ::testing::HasSubstr("earlier release"));
+  EXPECT_THAT(run(), ::testing::HasSubstr("404 Not Found"));
   sender_.dead_hosts = {":1"};
   EXPECT_EQ(run(), "ERR! no host available to watch: connection refused\n");
   session_.settings().at.emplace();

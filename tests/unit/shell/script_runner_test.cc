@@ -53,10 +53,7 @@ class ScriptRunnerTest : public ::testing::Test, private ScriptRunner::Listener 
     sender_.respond(200, fmt::format(R"({{"results":[{}]{}}})", fmt::join(results, ","), more));
   }
   // The client checks that the node knows sessions, and then begins.
-  void respond_to_begin() {
-    respond({kDone});
-    respond({}, kIsOpen);
-  }
+  void respond_to_begin() { respond({}, kIsOpen); }
   void lose_responses(bool loses) { sender_.dead_hosts.assign(loses ? 1 : 0, "node"); }
 
   // "path body" of the requests since the last call. A script's body begins with the session.
@@ -186,8 +183,7 @@ TEST_F(ScriptRunnerTest, PersonsTransactionGoesOnAfterAnError) {
   respond({});
   type({"BEGIN", "DELETE FROM a", "DELETE FROM b", "COMMIT"});
   EXPECT_THAT(requests(),
-              ElementsAre(R"(script ["","SELECT 1"])", R"(transaction [""])",
-                          R"(transaction/t1 ["DELETE FROM a"])",
+              ElementsAre(R"(transaction [""])", R"(transaction/t1 ["DELETE FROM a"])",
                           R"(transaction/t1 ["DELETE FROM b"])", "transaction/t1/commit []"));
   EXPECT_THAT(shown(), ElementsAre("2: failed", "3: ok"));
 }

@@ -156,8 +156,8 @@ TEST_F(SessionTest, QueueSummarizesTheDeadLettersOfAllNodes) {
   EXPECT_EQ(run(".queue resend all", 200, R"({"stored":2})"),
             "all nodes: 2 stored, 0 failed, 0 skipped\n");
   EXPECT_EQ(sender_.last.url, "http://a:1/db/queue/failed?all");
-  EXPECT_THAT(run(".queue discard --to 7 --node 2", 200, "{}"), HasSubstr("needs a newer release"));
-  sender_.respond(200, R"({"node":"a&b"})");
+  EXPECT_THAT(run(".queue discard --to 7 --node 2", 200, "{}"), HasSubstr("need release 0.8.0"));
+  sender_.respond(400, "user is empty");
   EXPECT_EQ(run(".queue discard --to 7 --node a&b", 200, R"({"removed":1})"),
             "node a&b: 1 discarded\n");
   EXPECT_EQ(sender_.last.url, "http://a:1/db/queue/failed?to=7&node=a%26b");
@@ -182,7 +182,7 @@ TEST_F(SessionTest, QueueSendsNothingForWrongArguments) {
 }
 
 TEST_F(SessionTest, QueueExplainsErrors) {
-  EXPECT_THAT(run(".queue failed", 404, ""), HasSubstr("needs a newer release"));
+  EXPECT_THAT(run(".queue failed", 404, ""), HasSubstr("404 Not Found"));
   EXPECT_THAT(run(".queue failed", 401, ""), HasSubstr("permissions query and execute"));
   EXPECT_THAT(run(".queue resend 1", 503, "leader not found"), HasSubstr("leader not found"));
   EXPECT_THAT(run(".queue resend 1", 200, R"({"failed":1,"skipped":1})"),
@@ -320,7 +320,7 @@ TEST_F(SessionTest, ANodeWithoutSessionsGetsPlainRequests) {
       ElementsAre(HasSubstr("db/script"), HasSubstr("db/request"),
                   EndsWith(R"(db/execute?transaction=&verbatim=&raft_index= ["DELETE FROM b;"])")));
   EXPECT_FALSE(session_.run("CREATE TEMP TABLE k AS SELECT * FROM t; DROP TABLE t"));
-  EXPECT_THAT(out_.take(), HasSubstr("level 4"));
+  EXPECT_THAT(out_.take(), HasSubstr("needs to run rqlite++"));
   EXPECT_THAT(sender_.take_requests(), ElementsAre());
 }
 

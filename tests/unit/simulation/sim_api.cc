@@ -124,7 +124,6 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
                std::unique_ptr<queue::Spooler> spooler)
     : node_(node),
       world_(world),
-      level_(node.database().view().level()),
       epoch_(numbers.first()),
       origins_(node.id(), numbers.first()),
       proxy_(static_cast<forwarding::LeaderProxy::Dependencies&>(*this), *this, origins_, counters_,
@@ -135,8 +134,6 @@ SimApi::SimApi(SimNode& node, SimWorld& world, queue::SequenceNumbers numbers,
                                                  world.clock, std::move(spooler))) {}
 
 raft::RaftId SimApi::raft_id() { return node_.id(); }
-
-std::uint32_t SimApi::cluster_level() { return queue_ ? node_.database().view().level() : level_; }
 
 replica::WriterLoad SimApi::writer_load(TimePoint now) {
   // No write takes simulated time, so the queue is told of a long one in one second of four. One

@@ -63,7 +63,6 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
   raft::Index applied_index() override;
 
   raft::RaftId raft_id() override;
-  std::uint32_t cluster_level() override;
   replica::WriterLoad writer_load(TimePoint now) override;
   void write(Bytes batch, const command::StreamPlace& place,
              std::unique_ptr<replica::WriteCallback> callback) override;
@@ -76,7 +75,6 @@ class SimApi final : private forwarding::LeaderProxy::Dependencies,
 
   SimNode& node_;
   SimWorld& world_;
-  const std::uint32_t level_;  // at the start
   const std::uint64_t epoch_;  // of the queue in this life
   dedup::OriginNumbers origins_;
   forwarding::Counters counters_;

@@ -23,7 +23,7 @@ bool is_refusal(BytesView error) {
   return error == command::kCancelled || error == replica::kDoesNotFit;
 }
 
-Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::uint32_t level) {
+Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part) {
   Bytes request;
   const bool is_json = seq % 4 == 0 && !fails_in_part;
   // As a coding agent's write, it runs alone and counts its rows.
@@ -36,7 +36,7 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::u
   if (client % kClientsPerMember == 0) {
     // It may do exactly this.
     const Bytes limits = sqlite::UserLimits::encode({{"w", {sqlite::Right::kInsert}}}, 1);
-    const bool has_time_limit = seq % 2 == 0 && command::requests_carry_time_limits(level);
+    const bool has_time_limit = seq % 2 == 0;
     builder.set_user({"limited", limits, std::chrono::hours(has_time_limit ? 1 : 0)});
   }
   if (is_json) {
@@ -46,7 +46,7 @@ Bytes insert(std::uint64_t client, std::uint64_t seq, bool fails_in_part, std::u
     return request;
   }
   // Under another client's name, it stores no row.
-  builder.begin_statement(seq % 8 == 3 && command::has_current_user(level)
+  builder.begin_statement(seq % 8 == 3
                               ? fmt::format("INSERT INTO w(client, seq, r) SELECT ?, ?, random() / "
                                             "2 + unixepoch('now', 'localtime') "
                                             "WHERE current_user() IS {}",
@@ -149,12 +149,11 @@ void SimClients::begin(std::uint64_t client) {
                                              .begun_ms = world_.now_ms});
   all_.push_back(write);
   current_[client] = write;
-  const std::uint32_t level = home.database().view().level();
   if (!floods(client) && !world_.random.chance(0.4))
-    return write_plain(home, write, insert(client, write->seq, false, level));
+    return write_plain(home, write, insert(client, write->seq, false));
   const bool waits = !floods(client) && world_.random.chance(0.5);
   write->fails_in_part = !waits && world_.random.chance(0.1);
-  push(home, write, insert(client, write->seq, write->fails_in_part, level), waits);
+  push(home, write, insert(client, write->seq, write->fails_in_part), waits);
 }
 
 void SimClients::write_plain(SimNode& home, const Shared& write, Bytes request) {

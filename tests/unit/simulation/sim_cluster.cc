@@ -31,9 +31,8 @@ SimCluster::SimCluster(std::uint64_t seed, Load load, const LeftOut& left_out)
   founded.index = raft::Index(1);
   founded.term = raft::Term(1);
   // Some clusters are being upgraded.
-  founded.state.level = load == Load::kInserts && seed % 4 == 2
-                            ? command::kFourthLevel + static_cast<std::uint32_t>(seed / 4 % 3)
-                            : command::kLevelMax;
+  founded.state.level =
+      load == Load::kInserts && seed % 4 == 2 ? command::kLevelServed : command::kLevelMax;
   founded.state.awaits_backup = world_.awaits_backup;
   raft::Members all;
   for (std::uint64_t i = 1; i <= members; i++) {

@@ -124,8 +124,7 @@ void SimOperator::remove_member(Random& random, SimNode& leader, bool may_leave)
   if (members.voters.size() < 2 || world_.captures_changes) return;
   const raft::RaftId id = members.voters[random.below(members.voters.size())];
   // add_member() promotes a demoted member again.
-  const bool stays =
-      command::can_demote(leader.database().view().level()) && (!may_leave || random.chance(0.5));
+  const bool stays = !may_leave || random.chance(0.5);
   if (!stays && !may_leave) return;
   world_.note(fmt::format("{} is {}", id.value(), stays ? "demoted" : "removed"));
   leader.change_members(stays ? raft::ChangeKind::kAddLearner : raft::ChangeKind::kRemove, id);

@@ -45,7 +45,6 @@ SimProposer::SimProposer(SimNode& node, SimWorld& world, SimFileSystem& files)
 void SimProposer::write(replica::DeferredWrite write, const sqlite::Budget& budget) {
   if (!node_.runs()) return;
   if (write.origin) {
-    // Below level 6, some requests are refused for having one.
     const bool has_timeout = !world_.waits.is_fault_free() && world_.random.chance(0.1);
     const Nanos timeout = std::chrono::seconds(has_timeout ? 60 : 0);
     return proposer_.write_request(std::move(write.batch), {write.origin, timeout},

@@ -63,7 +63,7 @@ inline Status apply_requests(replica::MachineOnDisk& machine, const std::vector<
    private:
     std::vector<command::RequestResult>& to_;
   };
-  const sqlite::Budget budget{.memory_bytes = command::has_budgets(level) ? kMemoryBudget : 0};
+  const sqlite::Budget budget{.memory_bytes = level >= command::kFourthLevel ? kMemoryBudget : 0};
   std::vector<raft::Committed> batch;
   raft::Index index = machine.machine().now().index;
   for (const Bytes& request : requests) {

@@ -79,10 +79,9 @@ Result<std::string> read_successor(Bytes body) {
   return id;
 }
 
-net::Response json_failure(int status, std::string_view error, std::string_view earlier_text) {
+net::Response json_failure(int status, std::string_view error) {
   JsonTree body;
   body["error"] = error;
-  if (!earlier_text.empty()) body["message"] = earlier_text;
   net::Response response = net::Response::json(body.to_json());
   response.status = status;
   return response;
@@ -107,28 +106,18 @@ net::Response done(const std::string& served_by, std::string_view content_type,
   return response;
 }
 
-// With a `prefix`, the response also has the text of 0.6.0, which began with it.
-net::Response failed_member_command(LocalNode& node, const Status& why,
-                                    const std::string& prefix = "") {
-  const std::string text = as_outcome(why).text();
-  const std::string earlier_text = prefix.empty() ? "" : prefix + text;
-  if (why.code() != Code::kNoLeader) return json_failure(500, text, earlier_text);
+net::Response failed_member_command(LocalNode& node, const Status& why) {
+  if (why.code() != Code::kNoLeader) return json_failure(500, as_outcome(why).text());
   node.counters().add(Counter::kLeaderNotFound);
-  return json_failure(503, "leader not found", earlier_text);
-}
-
-net::Response failed_step_down(int status, std::string_view why) {
-  return json_failure(status, why, "stepdown: " + std::string(why));
+  return json_failure(503, "leader not found");
 }
 
 ProxyOptions step_down_proxy_options(LocalNode& node, const net::Request&) {
-  const auto fail = [&node](const Status& why) {
-    return failed_member_command(node, why, "stepdown: ");
-  };
+  const auto fail = [&node](const Status& why) { return failed_member_command(node, why); };
   return {.on_failure = fail, .redirect_type = net::kJsonType, .redirect_can_fail = true};
 }
 
-// Earlier releases ignored the body of any other type, so its mistakes only cause a warning.
+// rqlite ignores the body of any other type, so its mistakes only cause a warning.
 bool refuses_step_down(LocalNode&, net::Request& request, net::Reply& reply) {
   if (!is_json(request.content_type) || request.body.empty()) return false;
   const Result<std::string> id = read_successor(request.body);
@@ -148,7 +137,7 @@ std::string_view ignored_part(Bytes body, bool is_valid) {
 // Precondition: this node leads, or there is no leader.
 void step_down(LocalNode& node, const net::Request& request, std::shared_ptr<net::Reply> reply,
                const Attempt&) {
-  if (!node.is_open()) return reply->send(failed_step_down(503, "store not open"));
+  if (!node.is_open()) return reply->send(json_failure(503, "store not open"));
   const Result<std::string> named = read_successor(request.body);
   const std::string id = named.ok() ? *named : "";
   const raft::RaftId leader = node.member().leader_id();
@@ -160,12 +149,12 @@ void step_down(LocalNode& node, const net::Request& request, std::shared_ptr<net
   }
   if (!id.empty()) {
     const std::optional<raft::RaftId> successor = members.find_node(id);
-    if (!successor) return reply->send(failed_step_down(404, kNoSuchNode));
+    if (!successor) return reply->send(json_failure(404, kNoSuchNode));
     if (successor == leader) {
-      return reply->send(failed_step_down(500, "cannot step down to the current Leader"));
+      return reply->send(json_failure(500, "cannot step down to the current Leader"));
     }
     if (!members.find(*successor)->votes) {
-      return reply->send(failed_step_down(500, "cannot step down to a non-voting node"));
+      return reply->send(json_failure(500, "cannot step down to a non-voting node"));
     }
   }
   const auto succeeded = [&served_by = node.served_by(request),
@@ -173,11 +162,11 @@ void step_down(LocalNode& node, const net::Request& request, std::shared_ptr<net
     return done(served_by, net::kJsonType, warning);
   };
   // A node that is alone cannot hand over, but only a client that waits is told.
-  if (is_alone) return reply->send(wait ? failed_step_down(500, "cannot find peer") : succeeded());
+  if (is_alone) return reply->send(wait ? json_failure(500, "cannot find peer") : succeeded());
   log("http", "{} asks the leader to step down{}", node.users().describe(request),
       id.empty() ? "" : " for node \"" + id + "\"");
   node.cluster()->members().hand_over(id, [reply, wait, succeeded](const Status& status) {
-    if (wait) reply->send(status.ok() ? succeeded() : failed_step_down(500, status.text()));
+    if (wait) reply->send(status.ok() ? succeeded() : json_failure(500, status.text()));
   });
   if (!wait) reply->send(succeeded());
 }

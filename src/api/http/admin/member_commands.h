@@ -19,9 +19,8 @@ Result<std::string> read_node_id(Bytes body);
 // object is ignored. The error is the text for the client.
 Result<std::string> read_successor(Bytes body);
 
-// {"error": …}, as /leader, /remove, /promote and /demote fail. Programs may search the body for
-// `earlier_text`, which 0.6.0 sent in its place.
-net::Response json_failure(int status, std::string_view error, std::string_view earlier_text = {});
+// {"error": …}, as /leader, /remove, /promote and /demote fail.
+net::Response json_failure(int status, std::string_view error);
 
 // POST /leader: makes the leader hand over to the member that the body names, or to any other.
 Operation step_down_operation();

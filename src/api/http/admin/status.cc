@@ -62,7 +62,7 @@ std::string why_not_ready(LocalNode& node) {
     if (node.cluster()->report().snapshots_in.running) {
       return line + ": this node is downloading the database from the leader";
     }
-    const std::string why = node.cluster()->voter_refusal();
+    const std::string why = node.cluster()->why_no_leader();
     return "[+]leader does not exist" + (why.empty() ? "" : ": " + why);
   }
   if (const Status takes = node.cluster()->takes_writes(); !takes.ok())

@@ -54,8 +54,7 @@ bool follows_base_url(std::string_view version) {
 // As Exchange::base_url.
 std::string base_url_for(LocalNode& node, const net::Request& request,
                          const hrana::Endpoint& endpoint) {
-  if (!follows_base_url(client_version(*request.headers)) || !is_direct(node, *request.headers) ||
-      node.member().level() < command::kFourthLevel) {
+  if (!follows_base_url(client_version(*request.headers)) || !is_direct(node, *request.headers)) {
     return "";
   }
   std::string url = node.options().identity.api_url.starts_with("https:") ? "https://" : "http://";

@@ -62,8 +62,6 @@ std::uint64_t ClusterDatabase::text_bytes_max(std::uint64_t results_bytes) const
 }
 
 void ClusterDatabase::let_stream(const net::Request& request, execution::Level level) {
-  // A leader of an earlier release would not know all paths.
-  if (!request.is_forwarded && !has_fourth_level()) return;
   stream_level_ = level;
   if (reads_here(node_, request, level)) {
     on_rejected_ = rejection_to_sender(request, reply_);
@@ -94,10 +92,6 @@ bool ClusterDatabase::stream(hrana::CursorRead read) {
   route_read(std::make_shared<Operation>(Operation{.run = run, .proxy_options = proxy_options}),
              to_route_, *stream_level_);
   return true;
-}
-
-bool ClusterDatabase::has_fourth_level() const {
-  return node_.member().level() >= command::kFourthLevel;
 }
 
 std::optional<bool> ClusterDatabase::first_foreign_keys() const {

@@ -37,7 +37,6 @@ class ClusterDatabase final : public hrana::Database {
   [[nodiscard]] Status check_size(std::size_t bytes, bool reads_only) const override;
   [[nodiscard]] std::uint64_t text_bytes_max(std::uint64_t results_bytes) const override;
   bool stream(hrana::CursorRead read) override;
-  [[nodiscard]] bool has_fourth_level() const override;
   [[nodiscard]] std::optional<bool> first_foreign_keys() const override;
   void post(std::move_only_function<void()> work) override;
 

@@ -86,20 +86,16 @@ class ToolCall : public std::enable_shared_from_this<ToolCall> {
   // `limits`: see mcp::Rights::to_write.
   Status prepare(const std::optional<Bytes>& limits) {
     const LocalNode& node = call_->node();
-    const std::uint32_t level = node.is_open() ? node.member().level() : 0;
     command::User sender = node.users().sender_of(call_->request());
     context_ = {.user = std::move(sender.name),
                 .rights = {.to_read = std::move(sender.limits), .to_write = limits},
-                .has_history = node.is_open() && has_history(node),
-                .retry_names_original = command::keys_belong_to_users(level),
-                .marks_tool_requests = command::marks_tool_requests(level)};
+                .has_history = node.is_open() && has_history(node)};
     Result<mcp::RouteRequest> route = mcp::route_request(tool_, message_.arguments, context_);
     if (!route.ok()) return route.error();
     route_ = *std::move(route);
     context_.has_key = !route_.key.empty();
-    // All other writes wait for it. Below that level, db_timeout would refuse a script.
-    if (tool_.id == mcp::Tool::kWrite && limits && !limits->empty() &&
-        command::has_open_entries(level)) {
+    // All other writes wait for it.
+    if (tool_.id == mcp::Tool::kWrite && limits && !limits->empty()) {
       route_.query += mcp::kLimitedWriteParameters;
     }
     // A follower would forward a line break in the key unchecked.

@@ -57,13 +57,6 @@ bool is_for_all_nodes(const net::Request& request) {
   return request.parameters.has("all") && !request.parameters.has("node");
 }
 
-// Release 0.7.0 ignores the filter, and would take all of its letters.
-Status may_ask_others(LocalNode& node, const queue::LetterFilter& filter) {
-  if (filter.selects_all()) return {};
-  return requests::has_level(node.member(), command::kEighthLevel)
-      .with_context("user and table cannot select the dead letters of other nodes yet");
-}
-
 Result<LetterSelection> select_letters(const net::Request& request) {
   const net::Parameters& parameters = request.parameters;
   const auto read = [&parameters](const std::string& name, std::uint64_t& to) {
@@ -277,7 +270,6 @@ void resend_letters(LocalNode& node, const net::Request& request, const LetterSe
     reply->send(with_node(resend_response(sum), node));
   };
   if (!is_for_all_nodes(request)) return respond({});
-  // Release 0.4.0 does not know `all`.
   std::string query = fmt::format("to={}&timeout={}ns{}", UINT64_MAX, options.timeout.count(),
                                   options.forces ? "&force" : "");
   if (!options.filter.user.empty()) query += "&user=" + percent_encode(options.filter.user);
@@ -297,12 +289,6 @@ void dead_letters(LocalNode& node, net::Request request, std::shared_ptr<net::Re
       owner_of_letters(node, request, selected.range.last);
   if (!owner.ok())
     return reply->send(with_node(net::Response::text(409, owner.error().text()), node));
-  const bool asks_others =
-      *owner || (is_for_all_nodes(request) && node.member().membership().entries().size() > 1);
-  if (const Status may = asks_others ? may_ask_others(node, selected.filter) : Status();
-      !may.ok()) {
-    return reply->send(retry_later(may.text()));
-  }
   if (*owner) {
     const Nanos timeout = request.method == "POST" ? kRemoteResendTimeout : kDefaultTimeout;
     return forward_to_node(node, **owner, std::move(request), timeout, std::move(reply),

@@ -65,7 +65,7 @@ void queue_rows(LocalNode& node, net::Request& request, std::shared_ptr<net::Rep
   // An agent can only repeat its whole batch. But `transaction` is part of what a key stands for.
   if (node.queue()->are_dead_letters_full_for(sender.name) &&
       request.headers->values("Idempotency-Key").empty()) {
-    queue::impose_transaction(options.flags, node.member().level());
+    queue::impose_transaction(options.flags);
   }
   node.counters().add(Counter::kQueuedExecutions);
   Result<Bytes> encoded = encode_rows(node, request, options.flags, sender.view());

@@ -180,7 +180,7 @@ Result<requests::Statements> parse_rows(Bytes body, const RowsTarget& target,
   };
   Result<requests::Statements> encoded = encode(body);
   if (encoded.status().code() != Code::kInvalid) return encoded;
-  // With `extra`, the members parse each row again. Those of release 0.5.0 know only one spelling.
+  // With `extra`, the members parse each row again. So the stored rows get one spelling.
   const Bytes respelled = respell_non_finite(body);
   return respelled == body ? std::move(encoded) : encode(respelled);
 }

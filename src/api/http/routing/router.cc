@@ -12,8 +12,6 @@
 #include "cluster/forwarding/forwarder.h"
 #include "cluster/peer/peer_protocol.h"
 #include "cluster/port/cluster.h"
-#include "services/requests/requests.h"
-#include "storage/command/level.h"
 #include "storage/replica/database.h"
 #include "storage/replica/members/cluster_member.h"
 
@@ -235,11 +233,6 @@ void route_to_ready_leader(const SharedOperation& operation, const Pending& pend
       }
       reply->post([=] { route_to_ready_leader(operation, pending, wait_until); });
     });
-  }
-  // Below that level, the leader may run a release that ignores `at` and returns the present.
-  if (const Status level = requests::has_level(node.member(), command::kFourthLevel); !level.ok()) {
-    return reply->send(
-        net::Response::text(level.code() == Code::kNoLeader ? 503 : 501, level.text()));
   }
   if (destination == Destination::kHere) return attempt_here(operation, pending, {});
   if (destination == Destination::kRefusedLeaderChanged) {

@@ -19,14 +19,8 @@ net::Response failure(const Status& why) { return retry_later(why.text()); }
 
 ProxyOptions proxy_options(LocalNode&, const net::Request&) { return {.on_failure = failure}; }
 
-// Below that level, the leader may run a release that takes 4711.1 for the id of a read.
-bool refuses_below_level(LocalNode& node, net::Request&, net::Reply& reply) {
-  if (!node.is_open()) return refuse_with(not_open_yet(), reply);
-  const Status level = requests::has_level(node.member(), command::kSixthLevel);
-  if (level.ok()) return false;
-  return refuse_with(
-      level.code() == Code::kNoLeader ? failure(level) : net::Response::text(409, level.text()),
-      reply);
+bool refuses_until_open(LocalNode& node, net::Request&, net::Reply& reply) {
+  return !node.is_open() && refuse_with(not_open_yet(), reply);
 }
 
 void cancel(LocalNode& node, const net::Request& request, const replica::LongWrites::Match& match,
@@ -51,7 +45,7 @@ bool stops_read_or_refuses(LocalNode& node, net::Request& request, net::Reply& r
     return refuse_with(net::Response::text(400, "the parameter key is missing"), reply);
   if (node.activity().stop_read(node.users().name_of(request), key))
     return refuse_with(net::Response::json("{}"), reply);
-  return refuses_below_level(node, request, reply);
+  return refuses_until_open(node, request, reply);
 }
 
 void cancel_by_key(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
@@ -86,7 +80,7 @@ bool stops_a_write(const net::Request& request) {
 }
 
 Operation cancel_by_name_operation() {
-  return {.refuses = refuses_below_level, .run = cancel_by_name, .proxy_options = proxy_options};
+  return {.refuses = refuses_until_open, .run = cancel_by_name, .proxy_options = proxy_options};
 }
 
 }  // namespace rqlite::http

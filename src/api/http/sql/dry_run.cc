@@ -109,11 +109,8 @@ void dry_run_here(LocalNode& node, net::Request& request, std::shared_ptr<net::R
 }
 
 bool refuses_dry_run(LocalNode& node, net::Request& request, net::Reply& reply) {
-  const RequestOptions options(request.parameters, node.counters());
-  // Below the cluster level of scripts, the leader may not have this route.
-  std::optional<net::Response> refusal =
-      node.is_open() ? without_scripts(node, options) : not_open_yet(options);
-  return refusal && refuse_with(*std::move(refusal), reply);
+  return !node.is_open() &&
+         refuse_with(not_open_yet(RequestOptions(request.parameters, node.counters())), reply);
 }
 
 }  // namespace

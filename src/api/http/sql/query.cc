@@ -170,27 +170,21 @@ class UnifiedClient final : public requests::Client {
 };
 
 // How /db/request and /db/script read a request. Adds to `flags`.
-SqlRoute unified_route(const LocalNode& node, const net::Request& request,
-                       command::RequestFlags& flags) {
+SqlRoute unified_route(const net::Request& request, command::RequestFlags& flags) {
   flags.unified = true;
   SqlRoute route{.counter = Counter::kRequestStatements};
   if (request.path != "/db/script") return route;
   route.texts = read_as_script(request.parameters, flags);
-  flags.is_of_tool = is_tool_call(request) && node.is_open() &&
-                     command::marks_tool_requests(node.member().level());
+  flags.is_of_tool = is_tool_call(request);
   return route;
 }
 
 void unified_here(LocalNode& node, net::Request& request, std::shared_ptr<net::Reply> reply,
                   Attempt attempt) {
   RequestOptions options(request.parameters, node);
-  const command::RequestFlags& flags = options.flags;
-  const SqlRoute route = unified_route(node, request, options.flags);
+  const SqlRoute route = unified_route(request, options.flags);
   std::optional<Bytes> encoded = accept_statements(node, request, options, route, *reply);
   if (!encoded) return;
-  if (flags.script) {
-    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
-  }
   execution::Query query = query_of(request.parameters, node.member(), attempt.is_current);
   query.request = *std::move(encoded);
   auto client = std::make_shared<UnifiedClient>(Recipient{
@@ -206,7 +200,7 @@ bool refuses_unified(LocalNode& node, net::Request&, net::Reply& reply) {
 
 std::optional<Bytes> unified_statements(LocalNode& node, net::Request& request) {
   command::RequestFlags flags = flags_of(request.parameters);
-  const SqlRoute route = unified_route(node, request, flags);
+  const SqlRoute route = unified_route(request, flags);
   return peek_at_statements(node, request, flags, route);
 }
 
@@ -245,15 +239,8 @@ QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
   };
 }
 
-std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options) {
-  const Status status = requests::has_level(node.member(), command::kFourthLevel);
-  if (status.ok()) return std::nullopt;
-  if (status.code() == Code::kNoLeader) return refused(options, status);
-  return net::Response::text(501, status.text());
-}
-
 bool refuses_query(LocalNode& node, net::Request& request, net::Reply& reply) {
-  // An earlier release as the leader would respond with JSON.
+  // Release 0.8.0 as the leader would respond with JSON.
   if (!asks_for_csv(request.parameters) || !node.is_open() || node.member().is_leader())
     return false;
   const Status level = requests::has_level(node.member(), command::kNinthLevel);

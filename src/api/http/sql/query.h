@@ -40,7 +40,4 @@ using QueryOfCopy = std::move_only_function<Status(sqlite::Connection&)>;
 QueryOfCopy accept_query_of_copy(LocalNode& node, net::Request& request,
                                  const std::shared_ptr<net::Reply>& reply);
 
-// The response to a part of a script if the cluster's level is too low for it.
-std::optional<net::Response> without_scripts(LocalNode& node, const RequestOptions& options);
-
 }  // namespace rqlite::http

@@ -153,9 +153,6 @@ void transaction(LocalNode& node, net::Request request, std::shared_ptr<net::Rep
   if (const Status read = read_call(node, request, *call); !read.ok()) {
     return reply->send(transaction_error(options, 400, read.text()));
   }
-  if (call->begin.script || call->begin.is_interactive || call->begin.is_immediate) {
-    if (auto refusal = without_scripts(node, options)) return reply->send(*std::move(refusal));
-  }
   const Call::End wanted = call->end;
   // A watched client that only stops sending loses its response, so that of a write is not watched.
   if (call->begin.is_immediate || call->only_reads()) call->client_gone = net::watch_client(*reply);

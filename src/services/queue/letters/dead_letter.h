@@ -79,8 +79,8 @@ bool is_repeatable(BytesView encoded, const command::RequestResult& result);
 // Makes a request a transaction although its client has not asked for that, so that the client can
 // repeat it. Its dead letter is no transaction, or one bad row would hold back the others for good.
 // The mark is `bails`, which survives in the spool and has no effect outside scripts.
-inline void impose_transaction(command::RequestFlags& flags, std::uint32_t cluster_level) {
-  flags.bails = !flags.transaction && command::has_scripts(cluster_level);
+inline void impose_transaction(command::RequestFlags& flags) {
+  flags.bails = !flags.transaction;
   flags.transaction = true;
 }
 

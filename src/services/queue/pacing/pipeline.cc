@@ -110,7 +110,7 @@ std::optional<TimePoint> Pipeline::due() const {
   return first_unsent() ? std::optional(not_before_) : std::nullopt;
 }
 
-std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_t level) {
+std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now) {
   if (const std::optional<TimePoint> at = due(); !at || now < *at) return std::nullopt;
   InFlightBatch& next = in_flight_[*first_unsent()];
   const bool is_repeated = std::exchange(next.was_sent, true);
@@ -119,8 +119,7 @@ std::optional<Pipeline::Send> Pipeline::next_to_send(TimePoint now, std::uint32_
   next.in_vain = false;
   next.asks = next.here.has_value();
   if (next.here) return Send{next.first, {}, next.here->index};
-  return Send{next.first, encode_batch(next.requests, level, next.refusal), std::nullopt,
-              is_repeated};
+  return Send{next.first, encode_batch(next.requests, next.refusal), std::nullopt, is_repeated};
 }
 
 std::deque<Pipeline::InFlightBatch>::iterator Pipeline::find(std::uint64_t first) {

@@ -79,10 +79,8 @@ class Pipeline {
 
   // When the next batch must be sent; nullopt if none is waiting for that.
   [[nodiscard]] std::optional<TimePoint> due() const;
-  // Returns the next batch to send to a cluster at `level`, and marks it as sent. Nullopt if there
-  // is none now.
-  [[nodiscard]] std::optional<Send> next_to_send(TimePoint now,
-                                                 std::uint32_t level = command::kFirstLevel);
+  // Returns the next batch to send, and marks it as sent. Nullopt if there is none now.
+  [[nodiscard]] std::optional<Send> next_to_send(TimePoint now);
 
   // This node has applied the batch, so it is committed. It stays until the leader has applied it
   // too, because a client that reads from the leader might miss it.

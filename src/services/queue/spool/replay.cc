@@ -74,8 +74,7 @@ Status Replay::step() {
   if (const std::string why = obstacle(stream, position); !why.empty()) {
     return strand(why, !position.last || !position.is_final);
   }
-  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1,
-              position.level);
+  return send(std::max(applied_, position.last.value_or(stream.id().epoch - 1)) + 1);
 }
 
 std::string Replay::obstacle(const OldStream& stream, const Position& position) const {
@@ -89,9 +88,7 @@ std::string Replay::obstacle(const OldStream& stream, const Position& position) 
     case Position::Standing::kFormer:
       break;
   }
-  return !command::accepts_former_members(position.level)
-             ? "a former member accepted it, and the cluster has members of an earlier release"
-             : "";
+  return "";
 }
 
 Result<std::vector<Request>> Replay::read_batch(std::uint64_t first, std::uint64_t last) {
@@ -110,14 +107,13 @@ Result<std::vector<Request>> Replay::read_batch(std::uint64_t first, std::uint64
   return requests;
 }
 
-Status Replay::send(std::uint64_t first, std::uint32_t level) {
+Status Replay::send(std::uint64_t first) {
   Result<std::vector<Request>> requests = read_batch(first, UINT64_MAX);
   if (!requests.ok()) return requests.error();
   in_flight_ = std::move(*requests);
   if (first != refused_first_) refusal_.clear();
   const StreamId stream = streams_.front().id();
-  deps_.target.write(encode_batch(in_flight_, level, refusal_),
-                     {stream.member, stream.epoch, first},
+  deps_.target.write(encode_batch(in_flight_, refusal_), {stream.member, stream.epoch, first},
                      replica::on_outcome([this](Result<replica::Applied> answer) {
                        {
                          MutexLock lock(mutex_);

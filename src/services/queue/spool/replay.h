@@ -72,7 +72,7 @@ class Replay {
   [[nodiscard]] std::string obstacle(const OldStream& stream, const Position& position) const;
   // Reads a batch that begins with `first`, and ends with `last` at the latest.
   Result<std::vector<Request>> read_batch(std::uint64_t first, std::uint64_t last);
-  Status send(std::uint64_t first, std::uint32_t level);
+  Status send(std::uint64_t first);
   Status take_answer(Result<replica::Applied> answer);
   Status look_up_outcomes(std::uint64_t last);
   Status strand(const std::string& why, bool may_have_been_stored);

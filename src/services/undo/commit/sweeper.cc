@@ -45,9 +45,7 @@ void Sweeper::run() {
   raft::Index term_start;
   TimePoint due = clock_.now();
   while (pause_.sleep(std::chrono::seconds(1))) {
-    if (!store_.member().leads_on() || !store_.member().is_ready() ||
-        !command::has_history(store_.member().level()))
-      continue;
+    if (!store_.member().leads_on() || !store_.member().is_ready()) continue;
     const raft::Index start = store_.view().term_start();
     if ((start == term_start && clock_.now() < due) || !look()) continue;
     term_start = start;

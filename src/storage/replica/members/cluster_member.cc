@@ -36,7 +36,7 @@ void ClusterMember::found(const std::string& cluster_id,
                           bool awaits_backup, std::uint32_t level, const TimeZone& zone) {
   CHECK(members.contains(raft_id_));
   snapshot::SnapshotRecord record = bootstrap_record(cluster_id, members);
-  // All nodes that can read an attempt with a backup support the second level.
+  // An older release may have stored the attempt, and its other founders have begun so.
   record.state.found_at(awaits_backup ? std::max(level, command::kSecondLevel) : level, zone);
   record.state.awaits_backup = awaits_backup;
   // The message has no sender, and the node's current term: another node may have started an
@@ -62,9 +62,7 @@ ClusterMember::Withdraw ClusterMember::change_members(raft::ChangeKind kind,
 
 void ClusterMember::raise_level(std::uint32_t level, const std::string& release,
                                 std::unique_ptr<WriteCallback> callback) {
-  // Members of the first level do not know that field.
-  const bool needs_secret = command::has_cluster_secret(level) && !parts_.view.has_secret();
-  const command::LevelRaise raise{level, release, needs_secret ? make_secret() : ""};
+  const command::LevelRaise raise{level, release, parts_.view.has_secret() ? "" : make_secret()};
   parts_.proposer.put(raise, std::move(callback));
 }
 

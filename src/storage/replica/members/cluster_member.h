@@ -84,8 +84,8 @@ class ClusterMember {
   [[nodiscard]] bool is_ready() {
     return !parts_.view.awaits_backup() && parts_.view.is_ready(parts_.applied.value());
   }
-  // Ok, or why there is no data yet: the cluster awaits the backup that it begins with, or this
-  // node's database is a suspect.
+  // Ok, or why there is no data yet: the cluster awaits the backup that it begins with or its
+  // level, or this node's database is a suspect.
   [[nodiscard]] Status has_data();
   // Whether this node still has to become a member and catch up.
   [[nodiscard]] bool is_joining() const { return parts_.view.is_joining(); }

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "storage/command/release.h"
+
 namespace rqlite::replica {
 namespace {
 
@@ -88,7 +90,14 @@ void ClusterView::explain_wait(std::string text) {
   wait_explained_ = std::move(text);
 }
 
+Status ClusterView::has_served_level() {
+  const std::uint32_t level = level_;
+  if (level >= command::kLevelServed || cluster_id().empty()) return {};
+  return command::awaits_served_level(level);
+}
+
 Status ClusterView::has_data() {
+  RETURN_IF_ERROR(has_served_level());
   if (!awaits_backup_) return {};
   std::string text = kAwaitsBackup;
   MutexLock lock(mutex_);
@@ -168,7 +177,7 @@ std::optional<Leader> ClusterView::known_leader() const {
 }
 
 bool ClusterView::is_ready(raft::Index applied) {
-  if (joining_ || changes_time_zone_) return false;
+  if (joining_ || changes_time_zone_ || level_ < command::kLevelServed) return false;
   MutexLock lock(mutex_);
   return core_.leader != raft::RaftId() && applied >= ready_at_;
 }

@@ -58,6 +58,9 @@ class ClusterView {
   void set_level(std::uint32_t level) { level_ = level; }
   // The cluster's level as of the last applied entry. Does not lock.
   [[nodiscard]] std::uint32_t level() const { return level_; }
+  // Fails from the start with data of an older release until the leader has raised its level. A
+  // node without a cluster passes. Locks only below that level.
+  [[nodiscard]] Status has_served_level() EXCLUDES(mutex_);
   // As in snapshot::ReplicatedState.
   void set_founding_level(std::uint32_t level) { founding_level_ = level; }
   [[nodiscard]] std::uint32_t founding_level() const { return founding_level_; }
@@ -77,7 +80,7 @@ class ClusterView {
   [[nodiscard]] snapshot::Restored restored() EXCLUDES(mutex_);
   // What this node does about the wait, or why it fails; for people.
   void explain_wait(std::string text) EXCLUDES(mutex_);
-  // Ok, or kUnavailable while the cluster awaits its backup, with the explanation.
+  // Ok, or kUnavailable while the cluster awaits its backup or its level, with the explanation.
   [[nodiscard]] Status has_data() EXCLUDES(mutex_);
 
   [[nodiscard]] bool is_joining() const { return joining_; }

@@ -20,7 +20,7 @@ struct DeferredWrite {
   std::optional<command::Origin> origin;
   std::unique_ptr<WriteCallback> callback;
   // How many entries have deferred it without running anything. If there was one, it is a single
-  // request, which needs an open entry, or below level 6 a preflight.
+  // request, which needs an open entry.
   int deferrals = 0;
 
   // The entry for `requests`, with this write's origin or place.
@@ -39,7 +39,7 @@ using ProposeAgain = std::function<void(DeferredWrite)>;
 //
 //   ABC  runs A. B might fit once the WAL no longer has the pages of A
 //   BC   runs nothing
-//   B    as an open entry, or with its measured size
+//   B    as an open entry
 //   C
 //
 // `callback` never hears that the entry is committed, because later entries can overtake its rest.

@@ -29,7 +29,7 @@ bool DiskWatch::has_free_space() {
   return least_free_bytes_ >= terms_.reserved_bytes;
 }
 
-Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
+Status DiskWatch::check_fit(const execution::RunAhead& run) {
   // The main file needs no more for its new pages, because a snapshot can move the WAL in pieces.
   constexpr std::uint64_t kBytesToMoveWal = 16 << 20;
   poll();
@@ -47,8 +47,8 @@ Result<std::uint64_t> DiskWatch::spare_bytes(const execution::RunAhead& run) {
   if (run.end == execution::RunAhead::End::kDiskFull || run.exceeds_disk_budget || least < needed ||
       taken > terms_.follower_free_bytes)
     return does_not_fit(terms_.is_disk_full);
-  if (run.adds_rows && !terms_.may_add_rows) return Status(Code::kDiskFull, kOnlyReserveLeft);
-  return least - needed;
+  if (run.adds_rows && !terms_.may_add_rows) return {Code::kDiskFull, kOnlyReserveLeft};
+  return {};
 }
 
 }  // namespace rqlite::replica

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/clock.h"
-#include "common/base/result.h"
+#include "common/base/status.h"
 #include "storage/execution/run_ahead.h"
 #include "storage/replica/propose/resources.h"
 
@@ -37,8 +37,8 @@ class DiskWatch {
 
   // Whether it has fit so far. Call it often: sorters and journals are gone when the request ends.
   bool has_free_space();
-  // Call at its end. Returns how many bytes are to spare, or kDiskFull.
-  Result<std::uint64_t> spare_bytes(const execution::RunAhead& run);
+  // Call at its end. Ok, or kDiskFull.
+  Status check_fit(const execution::RunAhead& run);
 
  private:
   void poll();

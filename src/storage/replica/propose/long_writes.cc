@@ -31,7 +31,7 @@ std::size_t hash_of_sql(BytesView request) {
 
 // Ok, or why the request does not fit.
 Status fit_of(const execution::RunAhead& run, std::optional<DiskWatch>& disk) {
-  if (disk) return disk->spare_bytes(run).status();
+  if (disk) return disk->check_fit(run);
   return run.end == End::kDiskFull ? does_not_fit(false) : Status();
 }
 
@@ -96,7 +96,7 @@ LongWrites::~LongWrites() {
 }
 
 void LongWrites::open(DeferredWrite write, WritePlan plan, WriteGate::Hold hold) {
-  CHECK(plan.header.is_open && command::has_open_entries(plan.header.level));
+  CHECK(plan.header.is_open);
   if (hold) return propose({std::move(write), std::move(hold)}, std::move(plan), std::nullopt);
   parts_.gate.take_turn(
       [this, write = std::move(write), plan = std::move(plan)](WriteGate::Hold turn) mutable {

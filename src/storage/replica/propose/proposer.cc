@@ -99,7 +99,6 @@ void Proposer::write_request(Bytes request, const WriteOptions& options,
   if (origin) callback = origins_.add(*origin, std::move(callback));
   Write write{{std::move(request), std::nullopt, origin, std::move(callback)}, timeout};
   write.must_be_short = must_be_short;
-  if (timeout > Nanos(0)) write.deadline = later(clock_.now(), timeout);
   submit(std::move(write));
 }
 
@@ -161,12 +160,8 @@ void Proposer::submit(Write write, Machine* machine) {
       CHECK(!write.hold);
       defer_beyond(plan.part_bytes_max, write, propose_again(write));
       return submit(std::move(write), machine);
-    case kPreflight: {
-      const Status status = preflight_.run(*machine, write, plan, now, write.deadline);
-      return status.ok() ? propose(std::move(write), plan.header) : write.callback->failed(status);
-    }
     case kScreen: {
-      const Status status = preflight_.run(*machine, write, plan, now, TimePoint::max());
+      const Status status = preflight_.run(*machine, write, plan);
       write.is_screened = true;
       return status.ok() ? submit(std::move(write), machine) : write.callback->failed(status);
     }
@@ -242,9 +237,7 @@ void Proposer::put(const command::TimeZoneChange& change, std::unique_ptr<WriteC
 }
 
 void Proposer::put(command::HistoryErasure erasure, std::unique_ptr<WriteCallback> callback) {
-  if (!command::has_history(view_.level())) {
-    return callback->failed({Code::kUnavailable, "history needs cluster level 4"});
-  }
+  if (const Status served = view_.has_served_level(); !served.ok()) return callback->failed(served);
   gate_.pass(command::encode_command(erasure, make_header()), std::move(callback));
 }
 

@@ -99,10 +99,9 @@ class Proposer final : public Replacer::Log {
  private:
   // Requests on their way into one entry.
   struct Write : DeferredWrite {
-    Nanos timeout{0};                       // as in WriteOptions
-    TimePoint deadline = TimePoint::max();  // of its statements, below level 6
-    WriteGate::Hold hold = nullptr;         // which lets it pass, and ends with it
-    bool was_long = false;                  // these four as in WriteFacts
+    Nanos timeout{0};                // as in WriteOptions
+    WriteGate::Hold hold = nullptr;  // which lets it pass, and ends with it
+    bool was_long = false;           // these four as in WriteFacts
     bool must_be_short = false;
     bool is_screened = false;
     std::size_t bytes_ahead = 0;

@@ -37,8 +37,6 @@ std::uint64_t spare_wal_bytes(const Resources& resources) {
 
 void Resources::limit_to_majority(bool is_full, std::uint64_t majority_free_bytes) {
   is_majority_full = is_full;
-  // Release 0.7.0 does not say how much of its reserve is left.
-  if (is_full && majority_free_bytes == UINT64_MAX) majority_free_bytes = reserve_bytes() / 2;
   if (majority_free_bytes >= usable_bytes() || majority_free_bytes == UINT64_MAX) return;
   free_bytes = std::min(free_bytes, majority_free_bytes);
   follower_free_bytes = majority_free_bytes;

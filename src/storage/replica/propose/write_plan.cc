@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "common/sql/outline.h"
-#include "storage/command/level.h"
+#include "storage/command/release.h"
 #include "storage/command/request.h"
-#include "storage/replica/propose/older_levels.h"
 #include "storage/replica/write.h"
 
 namespace rqlite::replica {
@@ -44,9 +43,9 @@ bool must_open(const Resources& resources, const WriteFacts& write) {
 }
 
 // While space is short, the members also defer quick writes whose worst case does not fit.
-bool may_take_long(const command::Header& header, const Resources& resources, WriteFacts write) {
+bool may_take_long(const Resources& resources, WriteFacts write) {
   if (resources.is_short_of_space(write.bytes)) write.deferrals = 0;
-  return !command::has_open_entries(header.level) || must_open(resources, write);
+  return must_open(resources, write);
 }
 
 }  // namespace
@@ -55,8 +54,10 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
                      const WriteFacts& write) {
   WritePlan plan{.header = header};
   if (write.bytes == 0) return plan;
+  if (header.level < command::kLevelServed)
+    return refused(command::awaits_served_level(header.level));
   if (write.timeout > Nanos(0) && write.timeout < kTimeoutMin) return refused(too_late_to_begin());
-  if (write.must_be_short && may_take_long(header, resources, write))
+  if (write.must_be_short && may_take_long(resources, write))
     return refused({Code::kUnavailable, "the write may take long"});
   const bool is_full = resources.takes_no_rows();
   if (is_full && write.is_queued) return refused({Code::kDiskFull, kOnlyReserveLeft});
@@ -73,16 +74,11 @@ WritePlan plan_write(const command::Header& header, const Resources& resources,
             .why = is_full && !write.only_deletes ? Status(Code::kDiskFull, kOnlyReserveLeft)
                                                   : does_not_fit(is_full)};
   }
-  if (write.is_queued && !write.has_one_request && command::has_tentative_entries(header.level) &&
-      write.bytes > resources.batch_bytes_max()) {
+  if (write.is_queued && !write.has_one_request && write.bytes > resources.batch_bytes_max()) {
     return split_at(resources.batch_bytes_max());
   }
-  if (command::has_budgets(header.level)) {
-    plan.header.budget = resources.budget_for(write.bytes);
-    if (plan.header.budget.disk_bytes != 0) plan.header.growth = resources.growth;
-  }
-  if (!command::has_open_entries(header.level))
-    return plan_below_level_six(std::move(plan), resources, write);
+  plan.header.budget = resources.budget_for(write.bytes);
+  if (plan.header.budget.disk_bytes != 0) plan.header.growth = resources.growth;
 
   const bool is_short = resources.is_short_of_space(write.bytes);
   // The requests of a queue's batch may have different users.

@@ -36,14 +36,13 @@ struct WritePlan {
     kPropose,      // as an entry that the members may defer
     kOpen,         // as an open entry
     kSplit,        // plan its first requests, and the others when those have run
-    kPreflight,    // run it on the leader, and then propose it; only below level 6
     kScreen,       // too large to be refused in the log: run it on the leader, and plan it again
     kRefuse,       // with `why`
     kRefuseInLog,  // as a request that only fails with `why`, so that its queue goes on
   };
   Step step = Step::kPropose;
   command::Header header = {};  // with the budget
-  // For kOpen, kPreflight and kScreen, if the leader must measure whether the write fits.
+  // For kOpen and kScreen, if the leader must measure whether the write fits.
   std::optional<DiskWatch::Terms> disk = std::nullopt;
   Nanos time_limit{0};                // for kOpen; zero or less: none
   std::uint64_t long_from_steps = 0;  // for kOpen: with more, a first attempt would be in vain

@@ -9,8 +9,8 @@ using namespace std::chrono_literals;
 
 // Heartbeats normally come more often.
 constexpr Nanos kSilence = 1s;
-// After a silence, the first heartbeat may be an old one, or come from an earlier release, which
-// does not say what this node lacks. That follows within a round trip.
+// After a silence, the first heartbeat may be an old one, which does not say what this node lacks.
+// That follows within a round trip.
 constexpr Nanos kSettles = 500ms;
 // Moments that are closer count as one, the first.
 constexpr Nanos kResolution = 10ms;

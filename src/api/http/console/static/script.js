@@ -3,7 +3,6 @@
 import {ask, inPlainEnglish, run, runUntilCancelled, UNAUTHORIZED} from "./api.js";
 
 export const IS_WRITE = "attempt to change database via query operation";
-const LEVEL_TOO_LOW = [404, 501];
 
 // A statement without its comments and quotes, for the patterns below.
 const wordsOf = (sql) => sql.slice(0, 10000).replace(/--.*|\/\*[^]*?\*\/|["'`[\]]/g, " ");
@@ -61,18 +60,13 @@ async function send(texts, parameters, signal) {
   try {
     return await to("/db/script", texts, bailFor(texts));
   } catch (failure) {
-    if (failure.status === UNAUTHORIZED) {
-      // For this, the permission `query` is enough.
-      const reply = texts.every(looksLikeRead) && await to("/db/query");
-      if (reply && !reply.results.some((result) => result.error === IS_WRITE)) return reply;
-    } else if (!LEVEL_TOO_LOW.includes(failure.status)) {
-      throw failure;
-    } else if (texts.length === 1) {
-      return to("/db/request");
-    }
+    if (failure.status !== UNAUTHORIZED) throw failure;
+    // For this, the permission `query` is enough.
+    const read = texts.every(looksLikeRead) && await to("/db/query");
+    if (read && !read.results.some((result) => result.error === IS_WRITE)) return read;
     // One text has one connection, too, but only one result.
     const reply = await to("/db/execute", [texts.join("\n;\n")]).catch((next) => {
-      throw next.status === UNAUTHORIZED && failure.status === UNAUTHORIZED ? failure : next;
+      throw next.status === UNAUTHORIZED ? failure : next;
     });
     // eslint-disable-next-line preserve-caught-error -- `failure` did not cause this error
     if (reply.results[0].error) throw new Error(reply.results[0].error);
@@ -83,11 +77,7 @@ async function send(texts, parameters, signal) {
 // Unlike send(), this never tries another route: all others would execute the statements.
 async function sendDry(texts, parameters, signal) {
   const reply = await run(`/db/dry-run?script&timings&blob_array${bailFor(texts)}${parameters}`,
-                          texts, {signal, mayFail: true}).catch((failure) => {
-    if (!LEVEL_TOO_LOW.includes(failure.status)) throw failure;
-    throw new Error("Nothing was run: a preview needs cluster level 4, which the cluster " +
-      "reaches when all members run this release or a later one.");
-  });
+                          texts, {signal, mayFail: true});
   if (!reply.changes) throw new Error(inPlainEnglish(reply.error ?? "The node sent no preview."));
   return reply;
 }
