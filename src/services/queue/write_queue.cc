@@ -65,11 +65,13 @@ void WriteQueue::start() {
 }
 
 WriteQueue::~WriteQueue() {
-  stop_listening();
+  bool is_listening = false;
   {
     MutexLock lock(mutex_);
-    stopping_ = true;
+    is_listening = std::exchange(life_, Life::kEnded) < Life::kDrained;
   }
+  // Without our lock: the target may hold its own while it calls this listener, which takes ours.
+  if (is_listening) target_.listen(nullptr);
   changed_.notify_one();
   thread_.join();
   if (spooler_) spooler_->stop();
@@ -95,7 +97,7 @@ pacing::QueueState WriteQueue::state(TimePoint now) const {
 }
 
 replica::WriterLoad WriteQueue::writer_load(TimePoint now) const {
-  if (drained_ || stopping_) return {};  // the target may be closed
+  if (life_ >= Life::kDrained) return {};
   return target_.writer_load(now);
 }
 
@@ -206,7 +208,7 @@ std::uint64_t WriteQueue::push(Arrival arrival) {
     const replica::WriterLoad writer = writer_load(now);
     const pacing::Admission admission =
         pacing::admit(queue, writer, {bytes, fits_spool(bytes)}, now);
-    if (draining_ || stopping_) {
+    if (life_ != Life::kRunning) {
       counts_.refused_stopping++;
       decision = shutting_down();
     } else if (admission.reason == pacing::Admission::Reason::kTooLarge) {
@@ -238,7 +240,7 @@ std::uint64_t WriteQueue::push(Arrival arrival) {
 bool WriteQueue::add_waiter(std::uint64_t number, std::unique_ptr<Waiter> waiter) {
   {
     MutexLock lock(mutex_);
-    if (number <= pipeline_.applied_to() || drained_) return false;
+    if (number <= pipeline_.applied_to() || life_ >= Life::kDrained) return false;
     set_waiter(number, std::move(waiter));
   }
   send_due();
@@ -276,7 +278,7 @@ std::uint64_t WriteQueue::when_settled(std::uint64_t number, std::function<void(
     // For flush(), the number before the epoch stands for all of the replay.
     const bool own = (number >= epoch_ - 1 && number <= std::max(accepted_, epoch_ - 1)) ||
                      (spooler_ && spooler_->is_replayed(number));
-    if (own && number > settled_to() && !drained_ && !stopping_) {
+    if (own && number > settled_to() && life_ < Life::kDrained) {
       settling_.emplace(number, Settling{++tickets_, std::move(settled)});
       await(number);
       if (needs_commit_) changed_.notify_one();
@@ -385,7 +387,7 @@ std::optional<TimePoint> WriteQueue::next_event() const {
   std::optional<TimePoint> next = admissions_.next_deadline();
   auto consider = [&next](std::optional<TimePoint> time) { next = earlier(next, time); };
   if (numbers_.wants_extension()) consider(extend_at_);
-  if (!sending_ && !drained_) {
+  if (!sending_ && life_ < Life::kDrained) {
     if (needs_commit_) return TimePoint::min();
     consider(pipeline_.due());
     consider(due_of(pacing::next_batch(queue, writer)));
@@ -401,7 +403,7 @@ bool WriteQueue::is_flushing() const {
 
 bool WriteQueue::wait_for_work() {
   MutexLock lock(mutex_);
-  while (!stopping_) {
+  while (life_ != Life::kEnded) {
     const std::optional<TimePoint> next = next_event();
     if (next && *next <= clock_.now()) return true;
     if (next) {
@@ -467,7 +469,7 @@ void WriteQueue::refuse_new() {
   std::vector<AdmissionQueue::Entry> refused;
   {
     MutexLock lock(mutex_);
-    draining_ = true;
+    life_ = std::max(life_, Life::kDraining);
     batcher_.drain();
     await(accepted_);
     refused = admissions_.take_all();
@@ -477,19 +479,10 @@ void WriteQueue::refuse_new() {
   send_due();
 }
 
-// Calls the target without our lock: the target may hold its own lock while it calls this listener,
-// which then takes ours.
-void WriteQueue::stop_listening() {
-  {
-    MutexLock lock(mutex_);
-    if (!std::exchange(listening_, false)) return;
-  }
-  target_.listen(nullptr);
-}
-
 WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
   const TimePoint deadline = later(clock_.now(), patience);
   refuse_new();
+  bool is_listening = false;
   {
     MutexLock lock(mutex_);
     TimePoint until = deadline;
@@ -501,10 +494,10 @@ WriteQueue::Left WriteQueue::drain(std::chrono::nanoseconds patience) {
       clock_.wait_until(completed_, mutex_, until);
     }
     // No send starts from here on. One in progress still uses the target.
-    drained_ = true;
+    is_listening = std::exchange(life_, Life::kDrained) < Life::kDrained;
     while (sending_) completed_.wait(mutex_);
   }
-  stop_listening();
+  if (is_listening) target_.listen(nullptr);
   answer_applied_here();
   const Status closed = spooler_ ? spooler_->close() : Status();
   if (!closed.ok()) warn("queue", "{}", closed.text());

@@ -154,6 +154,14 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   [[nodiscard]] const Batcher::Limits& limits() const { return limits_.waiting; }
 
  private:
+  // A queue only moves down this list, and may skip a state.
+  enum class Life : std::uint8_t {
+    kRunning,
+    kDraining,  // it refuses new requests, and delivers those that it has
+    kDrained,   // it sends nothing more, and its target may be closed
+    kEnded,     // it is being destroyed, and its thread ends
+  };
+
   void work_in_memory() EXCLUDES(mutex_);
   // Blocks until there is work. Returns false when stopping.
   bool wait_for_work() EXCLUDES(mutex_);
@@ -179,7 +187,6 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::optional<Pipeline::Send> next_to_send() REQUIRES(mutex_);
   // What new requests get.
   static Status shutting_down();
-  void stop_listening() EXCLUDES(mutex_);
   // Accepts the request, and returns its number. Leaves only Arrival::on_decision.
   std::uint64_t enqueue(AdmissionQueue::Entry& entry, const pacing::QueueState& queue,
                         const pacing::Admission& admission, TimePoint now) REQUIRES(mutex_);
@@ -224,7 +231,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   std::atomic<bool> is_idle_{true};     // changes under mutex_
 
   Mutex mutex_;
-  CondVar changed_;    // next_event() may be earlier, or stopping_ was set
+  CondVar changed_;    // next_event() may be earlier, or life_ has ended
   CondVar completed_;  // wakes drain(): a batch finished, or sending_ was reset
   SequenceNumbers numbers_ GUARDED_BY(mutex_);
   Batcher batcher_ GUARDED_BY(mutex_);
@@ -248,10 +255,7 @@ class WriteQueue final : private replica::BatchListener, private Spooler::Queue 
   bool sending_ GUARDED_BY(mutex_) = false;       // a thread is in send_due()
   std::size_t answering_ GUARDED_BY(mutex_) = 0;  // batches whose waiters are being called
   TimePoint extend_at_ GUARDED_BY(mutex_);
-  bool draining_ GUARDED_BY(mutex_) = false;
-  bool drained_ GUARDED_BY(mutex_) = false;
-  bool listening_ GUARDED_BY(mutex_) = true;
-  bool stopping_ GUARDED_BY(mutex_) = false;
+  Life life_ GUARDED_BY(mutex_) = Life::kRunning;
   std::uint64_t accepted_ GUARDED_BY(mutex_) = 0;
   raft::Index applied_index_ GUARDED_BY(mutex_);
   Counts counts_ GUARDED_BY(mutex_);

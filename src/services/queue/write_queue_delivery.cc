@@ -33,7 +33,7 @@ void WriteQueue::send_due() {
       }
       mutex_.lock();
     }
-    if (std::exchange(needs_commit_, false) && !drained_ && !stopping_) {
+    if (std::exchange(needs_commit_, false) && life_ < Life::kDrained) {
       const raft::Index index = executed_index_;
       mutex_.unlock();
       target_.confirm(index, replica::on_done([](const Status&) {}));
@@ -48,7 +48,7 @@ void WriteQueue::send_due() {
 }
 
 std::optional<Pipeline::Send> WriteQueue::next_to_send() {
-  if (drained_ || stopping_) return std::nullopt;
+  if (life_ >= Life::kDrained) return std::nullopt;
   const TimePoint now = clock_.now();
   if (std::optional<Pipeline::Send> again = pipeline_.next_to_send(now)) {
     if (again->is_repeated) counts_.resends++;

@@ -52,7 +52,7 @@ void WriterModel::write(Bytes batch, const command::StreamPlace& place,
 }
 
 void WriterModel::confirm(raft::Index index, std::unique_ptr<replica::WriteCallback> callback) {
-  may_be_late_ = round_.empty();
+  late_.note_awaited();
   callback->applied(index, {});
 }
 
@@ -81,15 +81,14 @@ void WriterModel::step() {
 void WriterModel::execute(Entry& entry) {
   if (round_.empty()) {
     if (wal_bytes_ > wal_bytes_max()) checkpoint();
-    times_ = {};
-    times_.began = clock_.now();
+    late_.begin(/*has_successor=*/true, {}, clock_.now());
   } else {
-    times_.idled += clock_.now() - times_.idle_since;
+    late_.resume(clock_.now());
   }
   writer_time_.turn_to(entry.kind, clock_.now());
   if (entry.kind != Kind::kBatch) run(entry.work);
-  if (entry.kind != Kind::kBatch || execute_batch(entry)) may_be_late_ = false;
-  times_.idle_since = clock_.now();
+  if (entry.kind != Kind::kBatch || execute_batch(entry)) late_.note_awaited();
+  late_.note_batch_end(clock_.now());
 }
 
 bool WriterModel::execute_batch(const Entry& batch) {
@@ -152,13 +151,12 @@ int WriterModel::dirty_pages() const {
 }
 
 bool WriterModel::must_commit() const {
-  replica::LateCommit::Round round = times_;
-  round.pages = {dirty_pages(), kCachePages};
+  const replica::LateRound::Dirty dirty{{dirty_pages(), kCachePages}};
   const std::uint64_t wal_bytes =
-      wal_bytes_ + static_cast<std::uint64_t>(round.pages.count) * kPageBytes;
+      wal_bytes_ + static_cast<std::uint64_t>(dirty.pages.count) * kPageBytes;
   const bool has_filled_wal =
       wal_bytes - std::min(wal_bytes, resources_.wal_bytes_max()) > wal_bytes_max();
-  return !may_be_late_ || has_filled_wal || clock_.now() >= replica::LateCommit().due(round);
+  return has_filled_wal || clock_.now() >= late_.due(dirty);
 }
 
 std::uint64_t WriterModel::wal_bytes_max() const {
@@ -178,7 +176,6 @@ void WriterModel::commit() {
   load_.note_round(bytes_, written, clock_.now());
   wal_bytes_ += written;
   rows_ = bytes_ = 0;
-  may_be_late_ = true;
   if (executed_to_ != 0) world_.on_visible(executed_to_);
   for (const Entry& each : std::exchange(round_, {})) {
     if (each.done) each.done();

@@ -19,7 +19,7 @@ namespace rqlite::queue {
 
 // A leader and its writer, which store nothing, but take the time that the real ones would.
 //
-// It decides by the store's own rules: LateCommit, ScatteredLoad, WriterTime and plan_write(). Its
+// It decides by the store's own rules: LateRound, ScatteredLoad, WriterTime and plan_write(). Its
 // costs are those of a small server: a sync takes 2 ms, a row 15 µs, the commit of a page 6 µs,
 // and its checkpoint 15 µs. Not thread-safe.
 class WriterModel final : public replica::BatchSink {
@@ -114,10 +114,9 @@ class WriterModel final : public replica::BatchSink {
 
   // The apply round.
   std::vector<Entry> round_;
-  replica::LateCommit::Round times_;
+  replica::LateRound late_;
   std::size_t rows_ = 0;
   std::size_t bytes_ = 0;
-  bool may_be_late_ = true;
 };
 
 }  // namespace rqlite::queue

@@ -19,26 +19,64 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(LateCommitTest, RoundWaitsByItsPagesWithinAllLimits) {
-  const TimePoint began(1h);
-  const auto round = [began](int pages, Nanos busy_for) {
-    return LateCommit::Round{began, began + busy_for, {}, {pages, 40'000}};
-  };
-  const LateCommit rule;
-  EXPECT_EQ(rule.due(round(63, 0s)), TimePoint::min());
-  EXPECT_EQ(rule.due(round(200, 0s)), began + 20ms);
-  EXPECT_EQ(rule.due(round(5000, 50ms)), began + 150ms);
-  EXPECT_EQ(rule.due(round(30'000, 990ms)), began + 1s);
-  EXPECT_EQ(rule.due(round(30'001, 0s)), TimePoint::min());
-  LateCommit::Round moderate = round(5000, 50ms);
-  moderate.idled = 40ms;
-  EXPECT_EQ(rule.due(moderate), began + 110ms);
-  LateCommit::Round failing = round(200, 0s);
-  failing.result_bytes = 100'000;
-  EXPECT_EQ(rule.due(failing), TimePoint::min());
-  LateCommit::Round large = round(200, 0s);
-  large.has_memory = false;
-  EXPECT_EQ(rule.due(large), TimePoint::min());
+constexpr TimePoint kBegan(1h);
+
+// A round whose first batch has run for `busy_for`.
+LateRound round_after(Nanos busy_for) {
+  LateRound round;
+  round.begin(/*has_successor=*/true, {}, kBegan);
+  round.note_entry(/*is_batch=*/true, 100);
+  round.note_batch_end(kBegan + busy_for);
+  return round;
+}
+
+LateRound::Dirty pages(int count) { return {{count, 40'000}}; }
+
+TEST(LateRoundTest, WaitsByItsPagesWithinAllLimits) {
+  EXPECT_EQ(round_after(0s).due(pages(63)), TimePoint::min());
+  EXPECT_EQ(round_after(0s).due(pages(200)), kBegan + 20ms);
+  EXPECT_EQ(round_after(50ms).due(pages(5000)), kBegan + 150ms);
+  EXPECT_EQ(round_after(990ms).due(pages(30'000)), kBegan + 1s);
+  EXPECT_EQ(round_after(0s).due(pages(30'001)), TimePoint::min());
+  EXPECT_EQ(round_after(0s).due({.pages = {200, 40'000}, .result_bytes = 100'000}),
+            TimePoint::min());
+  EXPECT_EQ(round_after(0s).due({.pages = {200, 40'000}, .has_memory = false}), TimePoint::min());
+}
+
+TEST(LateRoundTest, IdleTimesAddUp) {
+  LateRound round = round_after(10ms);
+  round.pause();
+  round.resume(kBegan + 50ms);
+  EXPECT_EQ(round.due(pages(5000)), kBegan + 110ms);
+}
+
+TEST(LateRoundTest, CommitsAtOnceForAClientOrAnotherWrite) {
+  LateRound awaited = round_after(0s);
+  awaited.note_awaited();
+  EXPECT_EQ(awaited.due(pages(200)), TimePoint::min());
+  LateRound mixed = round_after(0s);
+  mixed.note_entry(/*is_batch=*/false, 100);
+  EXPECT_EQ(mixed.due(pages(200)), TimePoint::min());
+}
+
+TEST(LateRoundTest, LoneBatchWaitsOnlySoonAfterAnother) {
+  LateRound round = round_after(0s);
+  round.begin(/*has_successor=*/false, 50ms, kBegan + 150ms);
+  EXPECT_TRUE(round.may_wait());
+  round.begin(/*has_successor=*/false, 50ms, kBegan + 151ms);
+  EXPECT_FALSE(round.may_wait());
+}
+
+TEST(LateRoundTest, TakesOnlyBatchesOnceItHasWaitedOrIsLarge) {
+  LateRound waited = round_after(0s);
+  EXPECT_TRUE(waited.takes(/*is_batch=*/false));
+  waited.pause();
+  LateRound large = round_after(0s);
+  large.note_entry(/*is_batch=*/true, LateRound::kEndsAtBytes);
+  for (const LateRound& round : {waited, large}) {
+    EXPECT_FALSE(round.takes(/*is_batch=*/false));
+    EXPECT_TRUE(round.takes(/*is_batch=*/true));
+  }
 }
 
 // An applier with an open round: entry 3, a batch that has changed many pages.

@@ -132,7 +132,8 @@ bool Applier::work() {
   {
     MutexLock lock(mutex_);
     if (life_ == Life::kEnded) return false;
-    is_lent = wants_turn_ = holder_ == Holder::kInline;
+    is_lent = holder_ == Holder::kInline;
+    wants_turn_ = is_lent;
     if (!is_lent) holder_ = Holder::kApplyThread;
   }
   if (is_lent) {

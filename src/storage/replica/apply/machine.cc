@@ -18,10 +18,6 @@
 namespace rqlite::replica {
 namespace {
 
-// Unless it is late, a round ends with the entry that takes it to this size. Its results are all in
-// memory at once, and may be many times larger.
-constexpr std::size_t kRoundEndsAtBytes = 1 << 20;
-
 constexpr const char* kNotKept = "another entry has interrupted the write: nothing is stored";
 
 std::string name_of_entry(const raft::Committed& entry) {
@@ -80,10 +76,7 @@ Status Machine::apply(std::vector<raft::Committed> entries, bool may_wait) {
       phase_ == Phase::kLateRound ? round_.entries.back().index : open_entry().value_or(now_.index);
   CHECK(!entries.empty() && entries.front().index == last.next());
   std::ranges::move(entries, std::back_inserter(todo_));
-  if (phase_ == Phase::kLateRound) {
-    const TimePoint now = writer_.clock().now();
-    round_.idled += now - std::exchange(round_.idle_since, now);
-  }
+  if (phase_ == Phase::kLateRound) late_.resume(writer_.clock().now());
   return settle(run_rounds(may_wait));
 }
 
@@ -180,13 +173,9 @@ std::uint64_t Machine::wal_bytes_max_before(const raft::Committed& entry) const 
 Status Machine::begin_round() {
   using Work = execution::GroupApply::Work;
   round_.admissions.clear();
-  round_.bytes = round_.statements = 0;
-  round_.began = writer_.clock().now();
-  // A lone batch would wait for a successor that does not come.
-  round_.may_be_late = todo_.size() > 1 || round_.began - round_.idle_since <=
-                                               round_.took + options_.late_commit.idle_max;
-  round_.took = round_.statements_took = round_.idled = {};
-  round_.has_waited = false;
+  late_.begin(/*has_successor=*/todo_.size() > 1, round_.took, writer_.clock().now());
+  round_.statements = 0;
+  round_.took = round_.statements_took = {};
   round_.wal_bytes_before = snapshotter_.wal_bytes_now();
   // If readers have prevented the checkpoint, smaller rounds would only write more.
   round_.wal_bytes_counted = std::min(round_.wal_bytes_before, wal_bytes_max_before(todo_.front()));
@@ -216,9 +205,9 @@ void Machine::end_entry() {
   for (const command::RequestResult& each : work.results)
     round_.statements += each.statements.size();
   if (deduplicator_.has_run(round_.entries.back(), round_.admissions.back().ticket, work))
-    round_.may_be_late = false;
-  if (round_.admissions.back().ticket.place) round_.idle_since = writer_.clock().now();
-  if (round_.may_be_late) applied_.note_executed(round_.entries.back().index);
+    late_.note_awaited();
+  if (round_.admissions.back().ticket.place) late_.note_batch_end(writer_.clock().now());
+  if (late_.may_wait()) applied_.note_executed(round_.entries.back().index);
 }
 
 Nanos Machine::thread_time() const {
@@ -233,7 +222,7 @@ void Machine::count_statements() {
 
 bool Machine::is_round_full() {
   return round_.is_closed || has_filled_wal() ||
-         (round_.bytes >= kRoundEndsAtBytes && commit_due() <= writer_.clock().now());
+         (late_.is_large() && commit_due() <= writer_.clock().now());
 }
 
 bool Machine::has_filled_wal() {
@@ -253,15 +242,15 @@ bool Machine::has_filled_wal() {
 }
 
 TimePoint Machine::commit_due() {
-  if (!round_.may_be_late || applied_.anybody_waits(round_.entries.back().index))
+  if (!late_.may_wait() || applied_.anybody_waits(round_.entries.back().index))
     return TimePoint::min();
   // With the results and effects of a statement. The queue has a second copy of each entry.
   constexpr std::size_t kStatementBytes = 256;
-  const std::size_t memory = 2 * round_.bytes + kStatementBytes * round_.statements;
-  const std::size_t memory_max = std::max(space_.in_flight_bytes_max(), 4 * kRoundEndsAtBytes);
-  return options_.late_commit.due({round_.began, round_.idle_since, round_.idled,
-                                   writer_.connection().dirty_pages(), groups_.result_bytes(),
-                                   memory < memory_max});
+  const std::size_t memory = 2 * late_.bytes() + kStatementBytes * round_.statements;
+  const std::size_t memory_max =
+      std::max(space_.in_flight_bytes_max(), 4 * LateRound::kEndsAtBytes);
+  return late_.due(
+      {writer_.connection().dirty_pages(), groups_.result_bytes(), memory < memory_max});
 }
 
 Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
@@ -270,10 +259,8 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   Result<std::optional<command::Command>> decoded = decode(entry);
   const bool is_open = decoded.ok() && *decoded && (*decoded)->header.is_open;
   const bool is_batch = decoded.ok() && *decoded && (*decoded)->place && !is_open;
-  // If another write could not share the transaction after all, a late round would run twice.
-  const bool is_late = round_.has_waited || round_.bytes >= kRoundEndsAtBytes;
   const bool must_wait = round_.entries.size() > 1
-                             ? !decoded.ok() || is_open || (is_late && !is_batch) ||
+                             ? !decoded.ok() || is_open || !late_.takes(is_batch) ||
                                    (*decoded && begins_round(**decoded))
                              : is_open && todo_.size() == 1 && !has_log_ended_;
   if (must_wait) {
@@ -283,8 +270,7 @@ Result<std::optional<execution::GroupApply::Work>> Machine::take_entry() {
   }
   todo_.pop_front();
   if (!decoded.ok()) return decoded.error();
-  round_.bytes += entry.payload().size();
-  round_.may_be_late &= is_batch;
+  late_.note_entry(is_batch, entry.payload().size());
   round_.is_running = true;
   const std::size_t count = round_.entries.size();
   if (entry.term != (count > 1 ? round_.entries[count - 2].term : now_.term))
@@ -385,8 +371,11 @@ Status Machine::run_round(bool may_wait) {
   round_.work = groups_.is_open() ? WriterTime::Work::kBatch : WriterTime::Work::kNone;
   writer_time_.turn_to(round_.work, writer_.clock().now());
   if (!status.ok()) return stopped(status);
-  round_.has_waited = groups_.is_open();
-  if (!groups_.is_open()) RETURN_IF_ERROR(pass_changes());
+  if (groups_.is_open()) {
+    late_.pause();
+  } else {
+    RETURN_IF_ERROR(pass_changes());
+  }
   round_.took += writer_.clock().now() - began;
   if (groups_.is_open()) return {};
   const std::uint64_t wal = snapshotter_.wal_bytes_now();
@@ -476,11 +465,11 @@ void Machine::finish_round(std::uint64_t wal_bytes) {
   }
   appended_at_ = round_.appended_at;
   // A replay gives many small rounds one commit, and does not wait for the processor between them.
-  const bool is_small = wal_bytes < kRoundEndsAtBytes;
-  snapshotter_.note_applied({.log_bytes = round_.bytes,
+  const bool is_small = wal_bytes < LateRound::kEndsAtBytes;
+  snapshotter_.note_applied({.log_bytes = late_.bytes(),
                              .wal_bytes = wal_bytes,
                              .replay_takes = is_small ? round_.statements_took : round_.took});
-  space_.note_round(round_.bytes, wal_bytes, round_.took);
+  space_.note_round(late_.bytes(), wal_bytes, round_.took);
   if (observer_ != nullptr) observer_->on_applied(work, now_.index, now_.state, round_.took);
   if (options_.on_batch) options_.on_batch();
   // Release readers first, so that a client that is told of its write can read it.

@@ -38,7 +38,7 @@ namespace rqlite::replica {
 // and execution::GroupApply runs them. SpacePolicy and the Snapshotter work between two rounds.
 //
 // A round of queued batches may be *late*: it keeps its transaction open for further batches, as
-// LateCommit says. None of its entries counts as applied until it ends.
+// LateRound says. None of its entries counts as applied until it ends.
 //
 // An open entry (command::Header::is_open) begins its round only when the next entry is here, which
 // says whether it takes effect. Until then its request may run ahead, and is undone if it does not.
@@ -178,28 +178,24 @@ class Machine {
     // Empty between two rounds. They must not move: decoded commands are views into them.
     std::deque<raft::Committed> entries;
     std::vector<Admission> admissions;  // one for each entry
-    std::size_t bytes = 0;
     std::size_t statements = 0;
     std::uint64_t wal_bytes_before = 0;
     std::uint64_t wal_bytes_counted = 0;  // of those, by has_filled_wal()
-    TimePoint began;
-    Nanos took{0};  // without the time that it has waited
+    Nanos took{0};                        // without the time that it has waited
     // The processor time of its statements, without the commit after the last one.
     Nanos statements_took{0};
     // The thread's time from which that has not been counted yet, while the round runs.
     std::optional<Nanos> uncounted_since;
-    bool is_running = false;  // its last entry
-    TimePoint idle_since;
-    Nanos idled{0};            // between its entries
-    bool may_be_late = false;  // it has only batches, for which no queue waits
-    bool has_waited = false;
+    // Whether its last entry has begun to run, and has not ended.
+    bool is_running = false;
     WallTime appended_at{};  // of the last command, which may be that of an earlier round
     bool is_closed = false;  // its last entry must end it
     WriterTime::Work work = WriterTime::Work::kNone;  // of its last entry
     command::Task task;                               // of its last entry
     std::string refusal;                              // why the task was not done
     bool got_backup = false;                          // the task ended the wait for the backup
-    bool has_committed = false;                       // a page, also in an earlier attempt
+    // Whether any attempt of this round has committed a page.
+    bool has_committed = false;
   };
 
   // An open entry at the front of todo_, or in the round.
@@ -306,6 +302,7 @@ class Machine {
   // What is committed, but not applied yet.
   Phase phase_ = Phase::kIdle;
   Round round_;
+  LateRound late_{options_.late_commit};
   std::deque<raft::Committed> todo_;  // after the round
   std::optional<OpenEntry> open_;
   bool has_log_ended_ = false;
