@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 #include "common/base/text_encoding.h"
 
@@ -53,7 +54,7 @@ std::string line_of(const history::Write& write) {
   if (write.error != 0) text.insert(0, "(failed) ");
   if (!write.message.empty()) text += " -- " + write.message;
   return fmt::format("{}\t{}\t{}\t{}\t{}\t{}", write.id.to_string(),
-                     history::format_time(write.unix_milliseconds), printable(write.user),
+                     format_unix_milliseconds(write.unix_milliseconds), printable(write.user),
                      write.rows, printable(fmt::format("{}", fmt::join(write.tables, ","))),
                      printable(text));
 }

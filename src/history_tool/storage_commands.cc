@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/age/keys.h"
+#include "common/base/date_time.h"
 #include "common/base/text_encoding.h"
 #include "history_tool/workspace.h"
 #include "services/archive/listing.h"
@@ -47,7 +48,7 @@ class StorageCommands {
       const archive::Object* base = base_of(*found, *name);
       screen_.print(base == nullptr ? *name + "\t\t\t"
                                     : fmt::format("{}\t{}\t{}\t{}", *name, base->last,
-                                                  history::format_time(base->unix_milliseconds),
+                                                  format_unix_milliseconds(base->unix_milliseconds),
                                                   base->cluster));
     }
     return {};

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "common/base/spare_space.h"
 #include "rqlited/version.h"
@@ -79,7 +80,7 @@ void RecordedHistory::add_to(json::JsonTree& tree) const {
   status["erased_index"] = erasure.ok() ? report.erased_index : 0;
   if (!erasure.ok()) status["erasure_waits_for"] = erasure.text();
   if (report.intervals == 0) return;
-  status["oldest"] = history::format_time(report.oldest_unix_milliseconds);
+  status["oldest"] = format_unix_milliseconds(report.oldest_unix_milliseconds);
   status["oldest_index"] = report.oldest_index;
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "common/json/mistakes.h"
 #include "services/history/point.h"
@@ -21,7 +22,7 @@ Result<JobsFile::Shared> parse_jobs_file(const std::string& copies, const std::s
 }
 
 std::string time_or_nothing(std::optional<WallTime> time) {
-  return time ? history::format_time(unix_milliseconds_of(*time)) : "";
+  return time ? format_unix_milliseconds(unix_milliseconds_of(*time)) : "";
 }
 
 }  // namespace

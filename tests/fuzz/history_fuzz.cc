@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "common/base/check.h"
+#include "common/base/date_time.h"
 #include "services/history/listing.h"
 #include "storage/sqlite/changes/taken_ids.h"
 
@@ -17,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   BytesView input(reinterpret_cast<const char*>(data), size);
   (void)parse_range(input);
   if (const Result<WallTime> time = parse_time(input); time.ok()) {
-    const Result<WallTime> again = parse_time(format_time(unix_milliseconds_of(*time)));
+    const Result<WallTime> again =
+        parse_time(format_unix_milliseconds(unix_milliseconds_of(*time)));
     CHECK(!again.ok() || *again == *time);  // a zone can lead beyond the supported years
   }
   (void)decode_base({.kind = BlockKind::kStart, .body = input});

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "services/backup/object_names.h"
 
@@ -47,7 +48,7 @@ void Backups::add_to(JsonTree& tree) const {
   backups["upload_destination"] = text_of(running->config.place);
   backups["upload_interval"] = format_duration(running->config.interval);
   backups["last_upload_time"] =
-      report.uploads == 0 ? "0001-01-01T00:00:00Z" : backup::format_time(report.last_at);
+      report.uploads == 0 ? "0001-01-01T00:00:00Z" : format_time(report.last_at);
   backups["last_upload_duration"] = format_duration(report.last_took);
   backups["last_index"] = std::to_string(report.last_index);
   std::string recipients;
@@ -56,10 +57,10 @@ void Backups::add_to(JsonTree& tree) const {
   }
   if (!recipients.empty()) backups["recipients"] = recipients;
   if (report.has_looked) {
-    backups["newest_backup_time"] = report.newest_at ? backup::format_time(*report.newest_at) : "";
+    backups["newest_backup_time"] = report.newest_at ? format_time(*report.newest_at) : "";
   }
   if (const auto& last = running->verification) {
-    backups["last_verification_time"] = backup::format_time(last->at);
+    backups["last_verification_time"] = format_time(last->at);
     backups["last_verification"] = last->text();
   }
   if (running->archive)

@@ -1,7 +1,6 @@
 #include "cluster/port/clock_check.h"
 
 #include <chrono>
-#include <ctime>
 
 namespace rqlite::port {
 namespace {
@@ -13,14 +12,6 @@ constexpr auto kAskEvery = 1min;
 constexpr auto kDifferenceMin = 10s;
 
 }  // namespace
-
-std::optional<WallTime> time_of_http_date(std::string_view text) {
-  std::tm parts{};
-  const std::string date(text);
-  const char* const end = strptime(date.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts);
-  if (end == nullptr || *end != '\0') return std::nullopt;
-  return std::chrono::system_clock::from_time_t(timegm(&parts));
-}
 
 bool ClockCheck::is_due(TimePoint now) {
   if (now < next_) return false;

@@ -10,9 +10,6 @@
 
 namespace rqlite::port {
 
-// The time in the field Date of an HTTP response: "Tue, 15 Nov 1994 08:12:31 GMT".
-std::optional<WallTime> time_of_http_date(std::string_view text);
-
 // Finds members whose clocks differ from this node's. Clients see the leader's clock in
 // CURRENT_TIMESTAMP, so rows jump in time when another member leads.
 //

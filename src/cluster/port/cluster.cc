@@ -10,6 +10,7 @@
 #include "cluster/peer/snapshot_routes.h"
 #include "cluster/port/join_routes.h"
 #include "common/base/advice.h"
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "common/base/log.h"
 #include "common/base/random.h"
@@ -475,7 +476,7 @@ void Cluster::compare_clocks(replica::Store& store) {
                   [this, from = id, member = entry.member, asked](const net::CallResult& result) {
                     if (!result.response.ok()) return;
                     const auto date = net::find_field(result.response->headers, "Date");
-                    const auto theirs = time_of_http_date(date.value_or(""));
+                    const auto theirs = parse_http_date(date.value_or(""));
                     if (!theirs) return;
                     const auto ahead = clock_check_.heard(from, *theirs, asked, clock_.wall_now());
                     if (ahead) say_clock_differs(member, *ahead);

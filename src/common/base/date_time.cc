@@ -1,8 +1,11 @@
 #include "common/base/date_time.h"
 
+#include <fmt/chrono.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <spanstream>
 
 #include "common/base/text.h"
 
@@ -78,5 +81,35 @@ class TimeReader {
 }  // namespace
 
 std::optional<WallTime> parse_date_time(std::string_view text) { return TimeReader(text).read(); }
+
+namespace {
+
+// {fmt} would write a time point in the local zone.
+std::string in_utc(std::chrono::seconds since_1970, std::string_view pattern) {
+  return fmt::format(fmt::runtime(fmt::format("{{:{}}}", pattern)),
+                     fmt::gmtime(since_1970.count()));
+}
+
+}  // namespace
+
+std::string format_time(WallTime time, std::string_view pattern) {
+  return in_utc(std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()), pattern);
+}
+
+std::string format_unix_milliseconds(std::int64_t milliseconds) {
+  const std::chrono::milliseconds all(milliseconds);
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(all);
+  return fmt::format("{}.{:03}Z", in_utc(seconds, "%FT%T"), (all - seconds).count());
+}
+
+std::optional<WallTime> parse_http_date(std::string_view text) {
+  std::ispanstream stream(text);
+  std::chrono::sys_seconds time;
+  stream >> std::chrono::parse(kHttpDate, time);
+  const bool is_whole = !stream.fail() && stream.peek() == std::ispanstream::traits_type::eof();
+  const bool fits = std::chrono::abs(time.time_since_epoch()) <
+                    std::chrono::floor<std::chrono::seconds>(WallTime::duration::max());
+  return is_whole && fits ? std::optional<WallTime>(time) : std::nullopt;
+}
 
 }  // namespace rqlite

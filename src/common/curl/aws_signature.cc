@@ -1,6 +1,5 @@
 #include "common/curl/aws_signature.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <openssl/hmac.h>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 
 namespace rqlite::curl {
@@ -42,8 +42,7 @@ std::string single_spaced(std::string_view value) {
 }  // namespace
 
 Headers sign_for_s3(SignedRequest request, const AwsLogin& login, WallTime now) {
-  const std::string time =
-      fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(WallTime::clock::to_time_t(now)));
+  const std::string time = format_time(now, "%Y%m%dT%H%M%SZ");
   Headers headers = std::move(request.headers);
   headers.emplace_back("Host", request.host);
   headers.emplace_back("X-Amz-Date", time);

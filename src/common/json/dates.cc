@@ -1,10 +1,10 @@
 #include "common/json/dates.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <chrono>
 
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 
 namespace rqlite::json {
@@ -186,7 +186,7 @@ std::string date_of_time(WallTime time) {
   const auto since = time.time_since_epoch();
   const auto seconds = std::chrono::floor<std::chrono::seconds>(since);
   const auto nanos = std::chrono::duration_cast<std::chrono::nanoseconds>(since - seconds).count();
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:09}Z", fmt::gmtime(seconds.count()), nanos);
+  return fmt::format("{}.{:09}Z", format_time(time, "%FT%T"), nanos);
 }
 
 }  // namespace rqlite::json

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <string_view>
 
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 #include "common/net/header_fields.h"
 
@@ -18,12 +19,7 @@ const std::string& http_date() {
   thread_local std::string text;
   const std::time_t now = std::time(nullptr);
   if (now != made_at) {
-    std::tm parts{};
-    gmtime_r(&now, &parts);
-    char buffer[64];
-    const std::size_t size =
-        std::strftime(buffer, sizeof buffer, "%a, %d %b %Y %H:%M:%S GMT", &parts);
-    text.assign(buffer, size);
+    text = format_time(WallTime::clock::from_time_t(now), kHttpDate);
     made_at = now;
   }
   return text;

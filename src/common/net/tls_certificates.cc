@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/base/date_time.h"
 #include "common/base/log.h"
 #include "common/base/text_encoding.h"
 
@@ -47,13 +48,7 @@ WallTime expiry_of(const X509& certificate) {
   return std::chrono::system_clock::from_time_t(timegm(&parts));
 }
 
-std::string text_of(WallTime time) {
-  const std::time_t at = std::chrono::system_clock::to_time_t(time);
-  std::tm parts{};
-  gmtime_r(&at, &parts);
-  char text[64];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts)};
-}
+std::string text_of(WallTime time) { return format_time(time, "%F %T UTC"); }
 
 std::vector<std::string> paths_of(const TlsIdentity::Options& options) {
   std::vector paths{options.certificate_file, options.key_file, options.ca_file};

@@ -1,6 +1,7 @@
 #include "common/net/tls_session.h"
 
 #include <arpa/inet.h>
+#include <fmt/chrono.h>
 #include <openssl/asn1.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -18,6 +19,7 @@
 #include <string_view>
 
 #include "common/base/check.h"
+#include "common/base/date_time.h"
 
 namespace rqlite::net {
 namespace {
@@ -33,24 +35,16 @@ std::string text_of_address(std::string_view bytes) {
   return ::inet_ntop(bytes.size() == 4 ? AF_INET : AF_INET6, bytes.data(), text, sizeof text);
 }
 
-std::string text_of(const std::tm& time) {
-  char text[64];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &time)};
-}
-
 std::string text_of(const ASN1_TIME& time) {
   std::tm parts{};
-  return ASN1_TIME_to_tm(&time, &parts) == 1 ? text_of(parts) : "?";
+  return ASN1_TIME_to_tm(&time, &parts) == 1 ? fmt::format("{:%FT%TZ}", parts) : "?";
 }
 
 // The error for a certificate that is not valid now: the time is `how` ("before" or "after")
 // `bound`.
 std::string not_now(std::string_view how, const ASN1_TIME& bound) {
-  const std::time_t now = std::time(nullptr);
-  std::tm parts{};
-  gmtime_r(&now, &parts);
-  return "certificate has expired or is not yet valid: current time " + text_of(parts) + " is " +
-         std::string(how) + " " + text_of(bound);
+  return "certificate has expired or is not yet valid: current time " +
+         format_time(WallTime::clock::now()) + " is " + std::string(how) + " " + text_of(bound);
 }
 
 // The error for a certificate that is not valid for `wanted`.

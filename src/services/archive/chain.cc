@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "common/base/date_time.h"
 #include "services/archive/content.h"
 
 namespace rqlite::archive {
@@ -151,7 +152,7 @@ class ChainWalk {
       return invalid(fmt::format(
           "the archive has a gap: that of the cluster {} ends at {}, and the backup {} follows "
           "without continuing it. Writes between the two may be missing",
-          source_->cluster, history::format_time(latest_time_), plan_.succeeded_by));
+          source_->cluster, format_unix_milliseconds(latest_time_), plan_.succeeded_by));
     }
     if (!plan_.goal.point) return {};
     return invalid(

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/base/date_time.h"
 #include "services/archive/branches.h"
 #include "services/archive/handover_folder.h"
 #include "services/backup/object_names.h"
@@ -45,7 +46,7 @@ Status check_orphans(const Bucket& bucket, const Bucket::Inventory& found, const
     if (segments->empty() && !newest_backup.empty()) continue;
     return invalid(fmt::format("{}, so the writes from {} on cannot be restored",
                                missing_backup(bucket, orphan).text(),
-                               history::format_time(orphan.unix_milliseconds)));
+                               format_unix_milliseconds(orphan.unix_milliseconds)));
   }
   return {};
 }
@@ -80,7 +81,7 @@ Result<Plan> plan_in_cluster(const Bucket& bucket, const Goal& goal, std::string
     return plan_from(bucket, *found, *base, goal);
   const Object& oldest = *std::ranges::find(found->bases, cluster, &Object::cluster);
   return invalid(fmt::format("the archive of the cluster {} begins later, at write {}, {}", cluster,
-                             oldest.last, history::format_time(oldest.unix_milliseconds)));
+                             oldest.last, format_unix_milliseconds(oldest.unix_milliseconds)));
 }
 
 // `chosen` is the outcome of backup::choose_backup(), and `stamped` the newest backup with a time
@@ -161,7 +162,7 @@ Status choose_branch(const Bucket& bucket, Plan& plan) {
         "two clusters have written at the same time, so this restore lacks writes of the cluster "
         "{0}, up to {1}. Get them with rqlite-history restore -cluster {0}, then delete the backup "
         "{2}",
-        each.base.cluster, history::format_time(each.changed_at), bucket.backup_of(each.base)));
+        each.base.cluster, format_unix_milliseconds(each.changed_at), bucket.backup_of(each.base)));
   }
   return {};
 }
@@ -336,7 +337,7 @@ Status missing_backup(const Bucket& bucket, const Object& orphan) {
 Status impassable(const Bucket& bucket, const Object& gap) {
   const std::string why =
       gap.kind == Object::Kind::kLoad
-          ? "a load replaced the database at " + history::format_time(gap.unix_milliseconds)
+          ? "a load replaced the database at " + format_unix_milliseconds(gap.unix_milliseconds)
           : "the leader's history did not have these entries";
   return invalid(fmt::format("the archive has a gap from entry {} to {}: {} ({})", gap.after + 1,
                              gap.last, why, bucket.path_of(gap)));

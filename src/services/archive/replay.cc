@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "common/base/date_time.h"
 #include "common/base/file_system.h"
 #include "services/archive/chain.h"
 #include "services/backup/sha256.h"
@@ -77,7 +78,7 @@ Result<Replayed> replay_on(const BaseContent& content, const Reader& reader, con
   if (read.code() == Code::kInvalid) {
     return invalid(fmt::format("{}. The replay reached write {}, {}", read.text(),
                                done.last.to_string(),
-                               history::format_time(done.unix_milliseconds)));
+                               format_unix_milliseconds(done.unix_milliseconds)));
   }
   RETURN_IF_ERROR(read);
   RETURN_IF_ERROR(replayer.finish(reader.progress));
@@ -91,7 +92,7 @@ Result<Replayed> replay_on(const BaseContent& content, const Reader& reader, con
 std::string Replayed::text(const Plan& plan) const {
   return fmt::format("{} and {} {}: restored up to write {}, {}", plan.backup, writes,
                      writes == 1 ? "write" : "writes", last.to_string(),
-                     history::format_time(unix_milliseconds));
+                     format_unix_milliseconds(unix_milliseconds));
 }
 
 Result<Replayed> replay(const Reader& reader, const Plan& plan, const ReplayTarget& target) {

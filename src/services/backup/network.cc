@@ -84,15 +84,6 @@ Status check_status(const curl::Response& response, std::string_view text) {
           std::move(what)};
 }
 
-std::optional<WallTime> parse_http_time(std::string_view text) {
-  std::tm parts{};
-  const std::string terminated(text);
-  if (strptime(terminated.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts) == nullptr) {
-    return std::nullopt;
-  }
-  return std::chrono::system_clock::from_time_t(timegm(&parts));
-}
-
 std::vector<std::string> xml_texts(BytesView xml, std::string_view name) {
   const std::string start = "<" + std::string(name) + ">";
   const std::string end = "</" + std::string(name) + ">";

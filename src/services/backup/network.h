@@ -66,9 +66,6 @@ inline bool is_missing(const curl::Response& response) {
   return response.status == 404 || response.status == 403;
 }
 
-// A time as HTTP has it: "Sun, 05 Jul 2026 12:34:56 GMT".
-std::optional<WallTime> parse_http_time(std::string_view text);
-
 // The text of the first element called `name`, and those of all; for simple XML without attributes
 // that matter. Empty: there is none.
 std::string xml_text(BytesView xml, std::string_view name);

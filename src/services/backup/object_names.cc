@@ -1,10 +1,11 @@
 #include "services/backup/object_names.h"
 
-#include <fmt/chrono.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
 
+#include "common/base/date_time.h"
 #include "common/base/text.h"
 
 namespace rqlite::backup {
@@ -31,14 +32,12 @@ std::optional<WallTime> parse_stamp(std::string_view digits) {
                   std::chrono::minutes(minute) + seconds(second));
 }
 
-// {fmt} would format a WallTime in the local zone.
-std::tm in_utc(WallTime time) { return fmt::gmtime(WallTime::clock::to_time_t(time)); }
-
 }  // namespace
 
 std::string with_stamp(std::string_view name, WallTime time) {
   const std::string_view folder = folder_of(name);
-  return fmt::format("{}{:%Y%m%d%H%M%S}_{}", folder, in_utc(time), name.substr(folder.size()));
+  return fmt::format("{}{}_{}", folder, format_time(time, "%Y%m%d%H%M%S"),
+                     name.substr(folder.size()));
 }
 
 std::optional<WallTime> stamp_in(std::string_view stamped, std::string_view name) {
@@ -72,10 +71,6 @@ std::optional<std::string> newest_until(const std::vector<std::string>& found,
     if (time && *time <= until && (!newest || each > *newest)) newest = each;
   }
   return newest;
-}
-
-std::string format_time(WallTime time) {
-  return fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", in_utc(time));
 }
 
 std::optional<WallTime> parse_time(std::string_view text) {

@@ -27,9 +27,7 @@ std::string_view folder_of(std::string_view name);
 std::optional<std::string> newest_until(const std::vector<std::string>& found,
                                         std::string_view name, WallTime until);
 
-// RFC 3339 in UTC, in whole seconds: "2026-07-05T12:34:56Z".
-std::string format_time(WallTime time);
-// Also accepts a fraction of a second, which it ignores.
+// Reads RFC 3339 in UTC: "2026-07-05T12:34:56Z". Ignores a fraction of a second.
 std::optional<WallTime> parse_time(std::string_view text);
 
 }  // namespace rqlite::backup

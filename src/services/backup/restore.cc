@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/date_time.h"
 #include "common/base/log.h"
 #include "services/backup/object_names.h"
 #include "services/backup/packing.h"

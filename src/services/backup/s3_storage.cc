@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/base64.h"
+#include "common/base/date_time.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "services/backup/object_names.h"
@@ -180,7 +181,7 @@ Result<std::optional<Stored>> S3Storage::find(const std::string& name) {
                   {std::string(header(kRecipientsHeader)), std::string(header(kSha256Header))},
                   std::string(header(kDatabaseHeader))},
       .mark = tag_of(*response),
-      .at = parse_http_time(header("Last-Modified")).value_or(WallTime())});
+      .at = parse_http_date(header("Last-Modified")).value_or(WallTime())});
 }
 
 Status S3Storage::put(const std::string& name, File& content, const Version& version,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/base/date_time.h"
 #include "services/history/scan.h"
 
 namespace rqlite::history {
@@ -14,7 +15,7 @@ using snapshot::Lineage;
 
 Status begins_later(const Base& oldest) {
   return invalid(fmt::format("history does not reach back so far: it begins after write {}, at {}",
-                             oldest.index, format_time(oldest.unix_milliseconds)));
+                             oldest.index, format_unix_milliseconds(oldest.unix_milliseconds)));
 }
 
 Status ends_earlier(std::uint64_t index, std::uint64_t last) {

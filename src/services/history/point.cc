@@ -63,15 +63,4 @@ Result<Target> parse_target(std::string_view text, bool is_before, std::optional
   return is_not(text, "a write or a time, such as 4711, 4711.37, 10m or 2026-12-26T10:31:07Z");
 }
 
-std::string format_time(std::int64_t unix_milliseconds) {
-  const std::chrono::milliseconds all(unix_milliseconds);
-  const auto days = std::chrono::floor<std::chrono::days>(all);
-  const std::chrono::year_month_day date{std::chrono::sys_days(days)};
-  const std::chrono::hh_mm_ss time(all - days);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", static_cast<int>(date.year()),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                     time.hours().count(), time.minutes().count(), time.seconds().count(),
-                     time.subseconds().count());
-}
-
 }  // namespace rqlite::history

@@ -61,7 +61,4 @@ Result<WallTime> parse_time(std::string_view text, std::optional<WallTime> now =
 Result<Target> parse_target(std::string_view text, bool is_before,
                             std::optional<WallTime> now = std::nullopt);
 
-// "2026-12-26T10:31:07.412Z"
-std::string format_time(std::int64_t unix_milliseconds);
-
 }  // namespace rqlite::history

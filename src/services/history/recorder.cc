@@ -6,6 +6,7 @@
 #include <new>
 #include <utility>
 
+#include "common/base/date_time.h"
 #include "common/base/disk_space.h"
 #include "common/base/log.h"
 #include "common/base/transient_files.h"
@@ -588,7 +589,7 @@ Status Recorder::shrink(std::string_view why) {
   const std::optional<Seal>& end = folder_->intervals().front().end;
   CHECK(end.has_value());
   warn("history", "history shrinks, and now begins after write {}, at {}: {}", end->index,
-       format_time(end->unix_milliseconds), why);
+       format_unix_milliseconds(end->unix_milliseconds), why);
   RETURN_IF_ERROR(folder_->drop_oldest());
   MutexLock lock(mutex_);
   report_.shrinks++;

@@ -1,5 +1,4 @@
 // The commands .history, .at and .undo.
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -15,6 +14,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/base/date_time.h"
 #include "common/base/duration.h"
 #include "common/base/text.h"
 #include "tools/shell/commands.h"
@@ -219,9 +219,8 @@ Status confirm_undo(Session& session, HistoryJob job, const HistoryArguments& ar
 std::string with_fixed_time(const std::string& when) {
   const std::optional<Nanos> ago = parse_long_duration(when);
   if (!ago || when == "0") return when;
-  const auto time = std::chrono::floor<std::chrono::milliseconds>(
-      (system_clock().wall_now() - *ago).time_since_epoch());
-  return fmt::format("{:%F %T}.{:03}", fmt::gmtime(time.count() / 1000), time.count() % 1000);
+  const WallTime time = system_clock().wall_now() - *ago;
+  return fmt::format("{}.{:03}", format_time(time, "%F %T"), unix_milliseconds_of(time) % 1000);
 }
 
 std::uint64_t index_of_write(std::string_view write) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/date_time.h"
+
 namespace rqlite::backup {
 namespace {
 

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "backup/uploader_fixture.h"
+#include "common/base/date_time.h"
 #include "common/base/gzip.h"
 #include "services/backup/object_names.h"
 

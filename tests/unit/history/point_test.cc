@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/date_time.h"
+
 namespace rqlite::history {
 namespace {
 
@@ -9,7 +11,8 @@ TEST(PointTest, ReadsTimesInAnyZone) {
   for (const char* text :
        {"2026-12-26T10:31:00Z", "2026-12-26 10:31", "2026-12-26T11:31:00.0009+01:00",
         "2026-12-26T11:31:00 01:00", "2026-12-26t05:01-0530", "2026-12-26 10:31:00+00"}) {
-    EXPECT_EQ(format_time(unix_milliseconds_of(*parse_time(text))), "2026-12-26T10:31:00.000Z")
+    EXPECT_EQ(format_unix_milliseconds(unix_milliseconds_of(*parse_time(text))),
+              "2026-12-26T10:31:00.000Z")
         << text;
   }
   EXPECT_EQ(unix_milliseconds_of(*parse_time("1970-01-01T00:00:01.25Z")), 1250);

@@ -11,14 +11,6 @@ constexpr raft::RaftId kOther(2);
 constexpr raft::RaftId kThird(3);
 const WallTime kNow = WallTime(784887151s);  // 15 November 1994, 08:12:31
 
-TEST(HttpDateTest, OnlyStandardFormatIsRead) {
-  EXPECT_EQ(time_of_http_date("Tue, 15 Nov 1994 08:12:31 GMT"), kNow);
-  for (const char* other : {"", "Tue, 15 Nov 1994 08:12:31", "Tue, 15 Nov 1994 08:12:31 GMT+1",
-                            "784887151", "Tuesday, 15-Nov-94 08:12:31 GMT"}) {
-    EXPECT_EQ(time_of_http_date(other), std::nullopt) << other;
-  }
-}
-
 TEST(ClockCheckTest, EqualClocksAreNotReported) {
   ClockCheck check;
   EXPECT_EQ(check.heard(kOther, kNow, kNow, kNow), std::nullopt);

@@ -12,6 +12,7 @@
 #include "api/http/history/history_job.h"
 #include "api/http/request_options.h"
 #include "api/monitoring/writers.h"
+#include "common/base/date_time.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/json/json_tree.h"
@@ -58,7 +59,7 @@ Result<history::Filter> history_filter_of(const net::Parameters& parameters, Wal
 JsonTree listed_write(const history::Write& write) {
   JsonTree tree = JsonTree::record();
   tree["write"] = write.id.to_string();
-  tree["time"] = history::format_time(write.unix_milliseconds);
+  tree["time"] = format_unix_milliseconds(write.unix_milliseconds);
   tree["user"] = write.user;
   tree["rows"] = write.rows;
   tree["tables"] = monitoring::list_of(write.tables);
@@ -94,7 +95,7 @@ Result<JsonTree> listed_page(history::Service::Context& context, const history::
   if (has_other_members && page->last_missing > 0) {
     tree["complete_after"] = std::to_string(page->last_missing);
   }
-  tree["oldest"] = history::format_time(catalog->intervals.front().base.unix_milliseconds);
+  tree["oldest"] = format_unix_milliseconds(catalog->intervals.front().base.unix_milliseconds);
   return tree;
 }
 
