@@ -12,7 +12,7 @@ FOREIGN = {
     "curl/curl.h": ("src/common/curl/",),
     "histedit.h": ("src/tools/terminal/line_editor.cc",),
     "storage/raft/core_abi.h": ("src/storage/raft/core.cc",),
-    "boost/": ("src/common/net/",),
+    "boost/": ("src/common/net/", "src/common/base/text_encoding.cc"),
     "openssl/": ("src/common/net/", "src/common/age/", "src/services/backup/", "src/api/auth/",
                  "src/services/history/", "src/common/curl/aws_signature.cc"),
     "archive": ("src/storage/sqlite/",),

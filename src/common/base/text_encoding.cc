@@ -3,7 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
+#include <boost/nowide/utf/utf.hpp>
 #include <cstdint>
+#include <iterator>
+#include <ranges>
 #include <utility>
 
 namespace rqlite {
@@ -15,8 +19,9 @@ constexpr BytesView kUtf16BigMark = "\xfe\xff";
 constexpr BytesView kUtf32LittleMark("\xff\xfe\0\0", 4);
 constexpr std::size_t kUnitBytes = 2;
 
-constexpr bool is_high_surrogate(char32_t unit) { return unit >= 0xd800 && unit < 0xdc00; }
-constexpr bool is_low_surrogate(char32_t unit) { return unit >= 0xdc00 && unit < 0xe000; }
+namespace utf = boost::nowide::utf;
+using Utf8 = utf::utf_traits<char>;
+using Utf16 = utf::utf_traits<char16_t>;
 
 // Converts `text`, without its mark, to UTF-8.
 Result<Bytes> from_utf16(BytesView text, bool little_endian) {
@@ -43,29 +48,20 @@ std::size_t ascii_length(BytesView text) {
 }
 
 Result<std::size_t> append_utf16(Bytes& to, BytesView text, bool little_endian) {
-  const auto unit_at = [&](std::size_t at) {
-    const auto first = static_cast<unsigned char>(text[at]);
-    const auto second = static_cast<unsigned char>(text[at + 1]);
-    return static_cast<char32_t>(little_endian ? second << 8 | first : first << 8 | second);
+  const auto unit_at = [&](std::size_t index) {
+    const auto unit = load_number<std::uint16_t>(text.data() + index * kUnitBytes);
+    return static_cast<char16_t>(little_endian ? unit : std::byteswap(unit));
   };
-  std::size_t at = 0;
-  while (at + kUnitBytes <= text.size()) {
-    char32_t code = unit_at(at);
-    std::size_t length = kUnitBytes;
-    if (is_high_surrogate(code)) {
-      if (at + 2 * kUnitBytes > text.size()) break;
-      if (const char32_t low = unit_at(at + kUnitBytes); is_low_surrogate(low)) {
-        code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
-        length = 2 * kUnitBytes;
-      }
-    }
-    if (is_high_surrogate(code) || is_low_surrogate(code)) {
-      return invalid("half of a UTF-16 surrogate pair");
-    }
+  const auto units =
+      std::views::iota(0UZ, text.size() / kUnitBytes) | std::views::transform(unit_at);
+  auto whole = units.begin();
+  for (auto next = whole; next != units.end(); whole = next) {
+    const utf::code_point code = Utf16::decode(next, units.end());
+    if (code == utf::incomplete) break;
+    if (code == utf::illegal) return invalid("half of a UTF-16 surrogate pair");
     append_utf8(to, code);
-    at += length;
   }
-  return at;
+  return static_cast<std::size_t>(whole - units.begin()) * kUnitBytes;
 }
 
 Status decode_text(Bytes& text) {
@@ -125,41 +121,17 @@ std::string place_in(BytesView text, std::size_t offset) {
   return fmt::format("line {}, column {}", line, column + 1);
 }
 
-// Unicode 15, table 3-7.
 std::size_t utf8_sequence_length(BytesView text) {
-  auto follows = [&](std::size_t i, unsigned low = 0x80, unsigned high = 0xbf) {
-    if (i >= text.size()) return false;
-    const auto byte = static_cast<unsigned char>(text[i]);
-    return byte >= low && byte <= high;
-  };
-  const unsigned first = static_cast<unsigned char>(text.front());
-  if (first >= 0xc2 && first <= 0xdf) return follows(1) ? 2 : 0;
-  if (first >= 0xe0 && first <= 0xef) {
-    const unsigned low = first == 0xe0 ? 0xa0 : 0x80;
-    const unsigned high = first == 0xed ? 0x9f : 0xbf;
-    return follows(1, low, high) && follows(2) ? 3 : 0;
-  }
-  if (first >= 0xf0 && first <= 0xf4) {
-    const unsigned low = first == 0xf0 ? 0x90 : 0x80;
-    const unsigned high = first == 0xf4 ? 0x8f : 0xbf;
-    return follows(1, low, high) && follows(2) && follows(3) ? 4 : 0;
-  }
-  return 0;
+  const std::size_t size = text.size();
+  return take_character(text) ? size - text.size() : 0;
 }
 
 std::optional<char32_t> take_character(std::string_view& text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  const std::size_t bytes = first < 0x80 ? 1 : utf8_sequence_length(text);
-  std::optional<char32_t> code;
-  if (bytes == 1) code = first;
-  if (bytes > 1) {
-    code = first & (0xff >> (bytes + 1));
-    for (const char c : text.substr(1, bytes - 1)) {
-      code = *code << 6 | (static_cast<unsigned char>(c) & 0x3f);
-    }
-  }
-  text.remove_prefix(std::max<std::size_t>(bytes, 1));
-  return code;
+  auto end = text.begin();
+  const utf::code_point code = Utf8::decode(end, text.end());
+  const bool is_valid = utf::is_valid_codepoint(code);
+  text.remove_prefix(is_valid ? static_cast<std::size_t>(end - text.begin()) : 1);
+  return is_valid ? std::optional<char32_t>(code) : std::nullopt;
 }
 
 std::string_view whole_characters(std::string_view text, std::size_t bytes_max) {
@@ -174,22 +146,6 @@ std::string_view whole_characters(std::string_view text, std::size_t bytes_max) 
   return text.substr(0, end);
 }
 
-void append_utf8(Bytes& to, char32_t code) {
-  if (code < 0x80) {
-    to += static_cast<char>(code);
-  } else if (code < 0x800) {
-    to += static_cast<char>(0xc0 | code >> 6);
-    to += static_cast<char>(0x80 | (code & 0x3f));
-  } else if (code < 0x10000) {
-    to += static_cast<char>(0xe0 | code >> 12);
-    to += static_cast<char>(0x80 | (code >> 6 & 0x3f));
-    to += static_cast<char>(0x80 | (code & 0x3f));
-  } else {
-    to += static_cast<char>(0xf0 | code >> 18);
-    to += static_cast<char>(0x80 | (code >> 12 & 0x3f));
-    to += static_cast<char>(0x80 | (code >> 6 & 0x3f));
-    to += static_cast<char>(0x80 | (code & 0x3f));
-  }
-}
+void append_utf8(Bytes& to, char32_t code) { Utf8::encode(code, std::back_inserter(to)); }
 
 }  // namespace rqlite
