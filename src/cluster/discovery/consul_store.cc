@@ -185,6 +185,18 @@ Result<Bytes> read_directory(const std::string& path, FileSystem& files) {
   return all;
 }
 
+// Sets `to` from the setting `<name>_pem`, which has `text`, or else from `<name>_file`.
+Status read_pem(const std::string& name, const Bytes& text, const std::string& file,
+                FileSystem& files, Bytes& to) {
+  if (text.empty() && file.empty()) return {};
+  const std::string setting = name + (text.empty() ? "_file" : "_pem");
+  Result<Bytes> pem = text.empty() ? read_text_file(files, absolute(file)) : text;
+  if (!pem.ok()) return pem.error().with_context(setting);
+  if (!pem->contains("-----BEGIN ")) return invalid(setting + " is not in the PEM format");
+  to = *std::move(pem);
+  return {};
+}
+
 constexpr std::size_t kReasonBytesMax = 200;
 
 }  // namespace
@@ -245,33 +257,17 @@ Result<ConsulConfig> ConsulConfig::parse(BytesView json, const Environment& envi
   return config;
 }
 
-Result<net::TlsDialer::Options> dialer_options(const ConsulConfig::Tls& tls, FileSystem& files,
-                                               PemFiles& pem) {
-  net::TlsDialer::Options options;
-  options.component = "disco";
-  options.verify_server = tls.verify_server;
-  options.server_name = tls.server_name;
-
-  options.ca_file = absolute(tls.ca_file);
-  if (options.ca_file.empty() && !tls.ca_pem.empty()) {
-    options.ca_file = "ca_pem";
-    pem.add(options.ca_file, tls.ca_pem);
-  }
-  if (options.ca_file.empty() && !tls.ca_path.empty()) {
+Result<curl::Client::Options> client_options(const ConsulConfig::Tls& tls, FileSystem& files) {
+  curl::Client::Options options{.verify_server = tls.verify_server, .server_name = tls.server_name};
+  RETURN_IF_ERROR(
+      read_pem("ca", tls.ca_file.empty() ? tls.ca_pem : "", tls.ca_file, files, options.ca_pem));
+  if (options.ca_pem.empty() && !tls.ca_path.empty()) {
     Result<Bytes> all = read_directory(absolute(tls.ca_path), files);
     if (!all.ok()) return all.error().with_context("ca_path");
-    options.ca_file = "ca_path";
-    pem.add(options.ca_file, *std::move(all));
+    options.ca_pem = *std::move(all);
   }
-
-  options.certificate_file = absolute(tls.cert_file);
-  options.key_file = absolute(tls.key_file);
-  if (!tls.cert_pem.empty()) {
-    options.certificate_file = "cert_pem";
-    options.key_file = "key_pem";
-    pem.add(options.certificate_file, tls.cert_pem);
-    pem.add(options.key_file, tls.key_pem);
-  }
+  RETURN_IF_ERROR(read_pem("cert", tls.cert_pem, tls.cert_file, files, options.certificate_pem));
+  RETURN_IF_ERROR(read_pem("key", tls.key_pem, tls.key_file, files, options.key_pem));
   return options;
 }
 

@@ -46,10 +46,8 @@ struct ConsulConfig {
                                     FileSystem& files);
 };
 
-// Options for the dialer that `tls` describes. PEM texts in the settings, and the files of a
-// directory, become files of `pem`.
-Result<net::TlsDialer::Options> dialer_options(const ConsulConfig::Tls& tls, FileSystem& files,
-                                               PemFiles& pem);
+// The options of a client with these settings. Reads the files that they name.
+Result<curl::Client::Options> client_options(const ConsulConfig::Tls& tls, FileSystem& files);
 
 // Consul's key/value store, over its HTTP API, with consistent reads. Thread-safe if the caller is.
 class ConsulStore final : public KeyValueStore {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "cluster/discovery/consul_store.h"
@@ -37,38 +36,39 @@ constexpr Nanos kConsulConnectTimeout = 5s;
 
 Result<std::unique_ptr<StoreAccess>> StoreAccess::open(DiscoMode mode, BytesView config,
                                                        const Environment& environment,
-                                                       FileSystem& files, const Clock& clock) {
+                                                       FileSystem& files) {
   CHECK(has_key(mode));
-  std::unique_ptr<StoreAccess> made(new StoreAccess(files));
+  std::unique_ptr<StoreAccess> made(new StoreAccess());
   if (mode == DiscoMode::kConsul) {
-    RETURN_IF_ERROR(made->open_consul(config, environment, files, clock));
+    RETURN_IF_ERROR(made->open_consul(config, environment, files));
   } else {
-    RETURN_IF_ERROR(made->open_etcd(config, clock));
+    RETURN_IF_ERROR(made->open_etcd(config));
   }
   return made;
 }
 
-std::unique_ptr<StoreAccess::View> StoreAccess::view(std::shared_ptr<Pause> pause) {
-  return std::make_unique<View>(*this, std::move(pause));
+std::unique_ptr<StoreAccess::View> StoreAccess::view(std::stop_token stop) const {
+  return std::make_unique<View>(*this, std::move(stop));
 }
 
-Status StoreAccess::open_consul(BytesView config, const Environment& environment, FileSystem& files,
-                                const Clock& clock) {
+Status StoreAccess::open_consul(BytesView config, const Environment& environment,
+                                FileSystem& files) {
   constexpr const char* kContext = "create Consul config";
   const Result<ConsulConfig> parsed = ConsulConfig::parse(config, environment, files);
   if (!parsed.ok()) return parsed.error().with_context(kContext);
-  const Result<net::TlsDialer::Options> tls = dialer_options(parsed->tls, files, pem_);
-  if (parsed->use_tls && !tls.ok()) return tls.error().with_context(kContext);
-  const Status opened =
-      open_clients(parsed->use_tls ? &*tls : nullptr, kConsulConnectTimeout, clock);
-  if (!opened.ok()) return opened.with_context(kContext);
+  make_options_ = [tls = parsed->use_tls ? parsed->tls : ConsulConfig::Tls(), &files] {
+    Result<curl::Client::Options> options = client_options(tls, files);
+    if (options.ok()) options->connect_timeout = kConsulConnectTimeout;
+    return options;
+  };
+  RETURN_IF_ERROR(make_options_().status().with_context(kContext));
   make_store_ = [its_config = *parsed](HttpCaller& caller) {
     return std::make_unique<ConsulStore>(its_config, caller);
   };
   return {};
 }
 
-Status StoreAccess::open_etcd(BytesView config, const Clock& clock) {
+Status StoreAccess::open_etcd(BytesView config) {
   constexpr const char* kContext = "create etcd config";
   const Result<EtcdConfig> parsed = EtcdConfig::parse(config);
   if (!parsed.ok()) return parsed.error().with_context(kContext);
@@ -78,32 +78,12 @@ Status StoreAccess::open_etcd(BytesView config, const Clock& clock) {
         "etcd is reached through its HTTP gateway: {}",
         fmt::join(parsed->without_effect, ", "));
   }
-  const bool use_tls = std::any_of(parsed->endpoints.begin(), parsed->endpoints.end(),
-                                   [](const EtcdConfig::Endpoint& each) { return each.tls; });
-  net::TlsDialer::Options tls;
-  tls.component = "disco";
-  const Status opened = open_clients(use_tls ? &tls : nullptr, parsed->dial_timeout, clock);
-  if (!opened.ok()) return opened.with_context(kContext);
+  make_options_ = [timeout = parsed->dial_timeout] {
+    return curl::Client::Options{.connect_timeout = timeout};
+  };
   make_store_ = [its_config = *parsed](HttpCaller& caller) {
     return std::make_unique<EtcdStore>(its_config, caller);
   };
-  return {};
-}
-
-Status StoreAccess::open_clients(const net::TlsDialer::Options* tls, Nanos connect_timeout,
-                                 const Clock& clock) {
-  net::Client::Options options;
-  options.connect_timeout = connect_timeout;
-  options.idle_connections_max = 2;  // one for each thread that uses the store
-  options.thread_name = "disco-client";
-  plain_ = std::make_unique<net::Client>(options);
-  if (tls == nullptr) return {};
-  Result<std::unique_ptr<net::TlsDialer>> dialer = net::TlsDialer::open(*tls, pem_, clock);
-  if (!dialer.ok()) return dialer.error();
-  dialer_ = *std::move(dialer);
-  options.tls = dialer_.get();
-  options.thread_name = "disco-tls";
-  tls_ = std::make_unique<net::Client>(options);
   return {};
 }
 
@@ -124,12 +104,11 @@ Result<std::unique_ptr<KvDiscovery>> KvDiscovery::open(Options options, Node nod
                                                        const Environment& environment,
                                                        FileSystem& files, const Clock& clock) {
   std::unique_ptr<KvDiscovery> made(new KvDiscovery(std::move(options), std::move(node), clock));
-  Result<std::unique_ptr<StoreAccess>> access =
-      StoreAccess::open(made->options_.mode, made->options_.config, environment, files, clock);
+  const Result<std::unique_ptr<StoreAccess>> access =
+      StoreAccess::open(made->options_.mode, made->options_.config, environment, files);
   if (!access.ok()) return access.error().with_context("failed to start discovery service");
-  made->access_ = *std::move(access);
-  made->register_view_ = made->access_->view(made->register_pause_);
-  made->report_view_ = made->access_->view(made->report_pause_);
+  made->register_view_ = (*access)->view(made->stop_.get_token());
+  made->report_view_ = (*access)->view(made->stop_.get_token());
   return made;
 }
 
@@ -154,6 +133,7 @@ Status KvDiscovery::register_node() {
 void KvDiscovery::stop() {
   register_pause_->stop();
   report_pause_->stop();
+  stop_.request_stop();
 }
 
 }  // namespace rqlite::discovery

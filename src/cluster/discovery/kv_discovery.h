@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -17,49 +18,40 @@
 #include "common/base/pause.h"
 #include "common/base/result.h"
 #include "common/base/thread.h"
-#include "common/net/client.h"
-#include "common/net/tls_context.h"
 
 namespace rqlite::discovery {
 
-// Access to Consul or etcd: the settings, and the HTTP clients that all threads share.
+// Access to Consul or etcd, with the settings that all threads share.
 class StoreAccess {
  public:
-  // The error is the text for the user: "create Consul config: …". The arguments must outlive this
-  // object. Precondition: a mode with a key.
+  // The error is the text for the user: "create Consul config: …". `files` must outlive this object
+  // and its views. Precondition: a mode with a key.
   static Result<std::unique_ptr<StoreAccess>> open(DiscoMode mode, BytesView config,
                                                    const Environment& environment,
-                                                   FileSystem& files, const Clock& clock);
+                                                   FileSystem& files);
 
-  // One thread's access to the store, until the pause is stopped. Destroy it before this object.
+  // One thread's access to the store, until `stop` is requested.
   class View {
    public:
-    View(StoreAccess& access, std::shared_ptr<Pause> pause)
-        : caller_(*access.plain_, access.tls_.get(), std::move(pause)),
-          store_(access.make_store_(caller_)) {}
+    View(const StoreAccess& access, std::stop_token stop)
+        : caller_(access.make_options_, std::move(stop)), store_(access.make_store_(caller_)) {}
 
     KeyValueStore& store() { return *store_; }
 
    private:
-    ClientCaller caller_;
+    CurlCaller caller_;
     const std::unique_ptr<KeyValueStore> store_;
   };
-  std::unique_ptr<View> view(std::shared_ptr<Pause> pause);
+  [[nodiscard]] std::unique_ptr<View> view(std::stop_token stop) const;
 
  private:
-  explicit StoreAccess(FileSystem& files) : pem_(files) {}
-  Status open_consul(BytesView config, const Environment& environment, FileSystem& files,
-                     const Clock& clock);
-  Status open_etcd(BytesView config, const Clock& clock);
-  Status open_clients(const net::TlsDialer::Options* tls, Nanos connect_timeout,
-                      const Clock& clock);
+  StoreAccess() = default;
+  Status open_consul(BytesView config, const Environment& environment, FileSystem& files);
+  Status open_etcd(BytesView config);
 
   // Constant once it is open.
-  PemFiles pem_;
+  CurlCaller::MakeOptions make_options_;
   std::function<std::unique_ptr<KeyValueStore>(HttpCaller&)> make_store_;
-  std::unique_ptr<net::TlsDialer> dialer_;  // null: no TLS
-  std::unique_ptr<net::Client> plain_;
-  std::unique_ptr<net::Client> tls_;  // null if dialer_ is
 };
 
 // Implements -disco-mode=consul-kv and etcd-kv: finds a cluster through a key, and keeps the key up
@@ -111,8 +103,8 @@ class KvDiscovery {
   const Clock& clock_;
   const std::shared_ptr<Pause> register_pause_;
   const std::shared_ptr<Pause> report_pause_;
+  std::stop_source stop_;
   DiscoFigures figures_;
-  std::unique_ptr<StoreAccess> access_;
   std::unique_ptr<StoreAccess::View> register_view_;
   std::unique_ptr<StoreAccess::View> report_view_;
   std::unique_ptr<LeaderReporter> reporter_;  // null: not started

@@ -54,6 +54,11 @@ void set(CURL* handle, CURLoption option, Value value) {
   CHECK(code == CURLE_OK);  // the option is unknown to this libcurl, or memory is out
 }
 
+void set_blob(CURL* handle, CURLoption option, Bytes content) {
+  curl_blob blob{content.data(), content.size(), CURL_BLOB_COPY};
+  set(handle, option, &blob);
+}
+
 long milliseconds(std::chrono::nanoseconds time) {
   return static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(time).count());
 }
@@ -192,7 +197,7 @@ class Client::Transfer {
  private:
   void set_tls();
   void set_body();
-  void set_server_name();
+  Status set_server_name();
   void set_headers();
 
   static std::size_t read(char* to, std::size_t size, std::size_t count, void* self);
@@ -240,7 +245,7 @@ Status Client::Transfer::prepare() {
   } else {
     set(easy_, CURLOPT_PROXY, "");
   }
-  if (is_https && !options_.server_name.empty()) set_server_name();
+  if (is_https && !options_.server_name.empty()) RETURN_IF_ERROR(set_server_name());
   set(easy_, CURLOPT_CURLU, url_.get());
   const long version = !options_.speaks_http2 ? CURL_HTTP_VERSION_1_1
                        : is_https             ? CURL_HTTP_VERSION_2TLS
@@ -277,7 +282,11 @@ Status Client::Transfer::prepare() {
 
 void Client::Transfer::set_tls() {
   set(easy_, CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
-  if (!options_.ca_file.empty()) {
+  if (!options_.ca_pem.empty()) {
+    set_blob(easy_, CURLOPT_CAINFO_BLOB, options_.ca_pem);
+    set(easy_, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
+    set(easy_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  } else if (!options_.ca_file.empty()) {
     set(easy_, CURLOPT_CAINFO, options_.ca_file.c_str());
     set(easy_, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   } else {
@@ -289,7 +298,10 @@ void Client::Transfer::set_tls() {
       set(easy_, CURLOPT_CAPATH, directories.c_str());
     }
   }
-  if (!options_.certificate_file.empty()) {
+  if (!options_.certificate_pem.empty()) {
+    set_blob(easy_, CURLOPT_SSLCERT_BLOB, options_.certificate_pem);
+    set_blob(easy_, CURLOPT_SSLKEY_BLOB, options_.key_pem);
+  } else if (!options_.certificate_file.empty()) {
     set(easy_, CURLOPT_SSLCERT, options_.certificate_file.c_str());
     set(easy_, CURLOPT_SSLKEY, options_.key_file.c_str());
   }
@@ -301,12 +313,14 @@ void Client::Transfer::set_tls() {
 
 // libcurl expects the URL's host in the certificate. So the URL gets the name that is expected, and
 // the connection goes to the host that was meant.
-void Client::Transfer::set_server_name() {
+Status Client::Transfer::set_server_name() {
   const std::string host = part_of(*url_, CURLUPART_HOST);
   const std::string port = part_of(*url_, CURLUPART_PORT, CURLU_DEFAULT_PORT);
   append(connect_to_, options_.server_name + ":" + port + ":" + host + ":" + port);
-  CHECK(curl_url_set(url_.get(), CURLUPART_HOST, options_.server_name.c_str(), 0) == CURLUE_OK);
+  if (curl_url_set(url_.get(), CURLUPART_HOST, options_.server_name.c_str(), 0) != CURLUE_OK)
+    return invalid("invalid server name \"" + options_.server_name + "\"");
   set(easy_, CURLOPT_CONNECT_TO, connect_to_.get());
+  return {};
 }
 
 void Client::Transfer::set_body() {

@@ -83,8 +83,12 @@ class Client {
     std::string ca_file = {};  // PEM: the CAs of servers' certificates; empty: the system's
     std::string certificate_file = {};  // PEM: for servers that ask; empty: none
     std::string key_file = {};          // PEM; with certificate_file
-    bool verify_server = true;          // refuse servers without a valid certificate
-    std::string server_name = {};       // required in the certificate; empty: the URL's host
+    // The contents of such files, in their place.
+    Bytes ca_pem = {};
+    Bytes certificate_pem = {};
+    Bytes key_pem = {};
+    bool verify_server = true;     // refuse servers without a valid certificate
+    std::string server_name = {};  // required in the certificate; empty: the URL's host
     // Uses the proxies that HTTP_PROXY, HTTPS_PROXY and NO_PROXY name, but never for this machine.
     bool uses_proxies = true;
     // Only HTTP/2; false: only HTTP/1.1. Without TLS, each request then has its own connection.

@@ -41,7 +41,7 @@ class EtcdLiveTest : public testing::Test {
     for (std::string& flag : more_flags()) command.push_back(std::move(flag));
     server_ = std::make_unique<Daemon>(command);
     access_ = open("");
-    view_ = access_->view(pause_);
+    view_ = access_->view(stop_.get_token());
     ASSERT_TRUE(server_->await([this] { return store().get("none").ok(); }));
   }
   void TearDown() override { server_.reset(); }
@@ -51,8 +51,7 @@ class EtcdLiveTest : public testing::Test {
 
   std::unique_ptr<StoreAccess> open(const std::string& more) {
     const std::string config = R"({"endpoints":["127.0.0.1:1",")" + address_ + "\"]" + more + "}";
-    return *StoreAccess::open(DiscoMode::kEtcd, config, process_environment(), posix_file_system(),
-                              clock_);
+    return *StoreAccess::open(DiscoMode::kEtcd, config, process_environment(), posix_file_system());
   }
   KeyValueStore& store() { return view_->store(); }
   // Sends an administrative request.
@@ -89,7 +88,7 @@ class EtcdLiveTest : public testing::Test {
   const std::string directory_ = temporary_.path();
   std::string address_;
   std::unique_ptr<Daemon> server_;
-  const std::shared_ptr<Pause> pause_ = std::make_shared<Pause>(clock_);
+  std::stop_source stop_;
   std::unique_ptr<StoreAccess> access_;
   std::unique_ptr<StoreAccess::View> view_;
   net::Client client_{{}};
@@ -111,7 +110,7 @@ TEST_F(EtcdLiveTest, ConcurrentCreationsHaveOneWinner) {
     std::vector<Thread> threads;
     for (int i = 0; i < 8; i++) {
       threads.emplace_back("creator", [&, i] {
-        const auto view = access_->view(pause_);
+        const auto view = access_->view(stop_.get_token());
         const Result<bool> won = view->store().create_if_absent("race", std::to_string(i));
         if (won.ok() && *won) winners++;
       });
@@ -125,13 +124,13 @@ TEST_F(EtcdLiveTest, ValidUserIsAccepted) {
   EXPECT_FALSE(store().put("k", "v").ok());
 
   const auto access = open(R"(,"username":"root","password":"secret")");
-  const auto view = access->view(pause_);
+  const auto view = access->view(stop_.get_token());
   const Status status = view->store().put("k", "v");
   EXPECT_TRUE(status.ok()) << status.text();
   EXPECT_EQ(*view->store().get("k"), "v");
 
   const auto wrong = open(R"(,"username":"root","password":"guess")");
-  const std::string error = wrong->view(pause_)->store().put("k", "v").text();
+  const std::string error = wrong->view(stop_.get_token())->store().put("k", "v").text();
   EXPECT_NE(error.find("authentication of root: "), std::string::npos) << error;
 }
 
@@ -147,7 +146,7 @@ class EtcdWithJwtTest : public EtcdLiveTest {
 
 TEST_F(EtcdWithJwtTest, ValidUserIsAcceptedAfterChangesOfOtherUsers) {
   const auto access = open(R"(,"username":"root","password":"secret")");
-  const auto view = access->view(pause_);
+  const auto view = access->view(stop_.get_token());
   const auto expect_good = [&](const char* when) {
     const Status status = view->store().put("k", when);
     EXPECT_TRUE(status.ok()) << when << ": " << status.text();

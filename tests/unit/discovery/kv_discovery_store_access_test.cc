@@ -45,13 +45,13 @@ class StoreAccessTest : public testing::Test {
   Result<std::unique_ptr<StoreAccess>> open(const std::string& more) {
     const std::string config =
         R"({"address":")" + (consul_ ? consul_->address() : "c:1") + "\"" + more + "}";
-    return StoreAccess::open(DiscoMode::kConsul, config, none_, files_, clock_);
+    return StoreAccess::open(DiscoMode::kConsul, config, none_, files_);
   }
   // The result of a write: "ok" or the error.
   std::string write(const std::string& more) {
     const Result<std::unique_ptr<StoreAccess>> access = open(more);
     if (!access.ok()) return access.error().text();
-    const auto view = (*access)->view(pause_);
+    const auto view = (*access)->view(stop_.get_token());
     const Status status = view->store().put("k", "v");
     if (!status.ok()) return status.text();
     return *view->store().get("k") == "v" ? "ok" : "lost";
@@ -70,7 +70,7 @@ class StoreAccessTest : public testing::Test {
   SimFileSystem files_;
   net::Authority authority_{"a"};
   net::Authority stranger_{"b"};
-  const std::shared_ptr<Pause> pause_ = std::make_shared<Pause>(clock_);
+  std::stop_source stop_;
   std::unique_ptr<net::TlsContext> tls_;
   std::unique_ptr<ConsulStandIn> consul_;
 };
@@ -79,7 +79,7 @@ TEST_F(StoreAccessTest, SpeaksHttp) {
   consul_ = std::make_unique<ConsulStandIn>();
   EXPECT_EQ(write(""), "ok");
   const auto access = *open("");
-  const auto view = access->view(pause_);
+  const auto view = access->view(stop_.get_token());
   EXPECT_TRUE(*view->store().create_if_absent("new", "1"));
   EXPECT_FALSE(*view->store().create_if_absent("new", "2"));
   EXPECT_EQ(*view->store().get("new"), "1");
@@ -104,7 +104,7 @@ TEST_F(StoreAccessTest, RefusesUnknownAuthority) {
   serve_tls(false);
   for (const char* settings : {"", R"("ca_file":"/other/ca")", R"("ca_path":"/other")",
                                R"("ca_file":"/ca","address":"consul.local")"}) {
-    EXPECT_NE(write_tls(settings).find("failed to verify certificate"), std::string::npos)
+    EXPECT_NE(write_tls(settings).find("certificate"), std::string::npos)
         << settings << ": " << write_tls(settings);
   }
 }
@@ -133,31 +133,30 @@ TEST_F(StoreAccessTest, InvalidCertificateFilesAreRefused) {
 
 TEST_F(StoreAccessTest, MistakesAreNamedWithTheStore) {
   EXPECT_EQ(open(R"(,"scheme":1)").error().text(), "create Consul config: scheme is not a string");
-  EXPECT_EQ(StoreAccess::open(DiscoMode::kEtcd, R"({"endpoints":[]})", none_, files_, clock_)
-                .error()
-                .text(),
-            "create etcd config: endpoints is empty");
+  EXPECT_EQ(
+      StoreAccess::open(DiscoMode::kEtcd, R"({"endpoints":[]})", none_, files_).error().text(),
+      "create etcd config: endpoints is empty");
 }
 
 TEST_F(StoreAccessTest, UnreachableEtcdIsReported) {
   const auto access = *StoreAccess::open(
       DiscoMode::kEtcd, R"({"endpoints":["127.0.0.1:1"],"permit-without-stream":true})", none_,
-      files_, clock_);
-  const auto view = access->view(pause_);
+      files_);
+  const auto view = access->view(stop_.get_token());
   const std::string error = view->store().get("k").error().text();
   EXPECT_TRUE(error.starts_with("127.0.0.1:1: ")) << error;
-  EXPECT_TRUE(error.ends_with("connection refused")) << error;
+  EXPECT_TRUE(error.ends_with("(Connection refused)")) << error;
 }
 
 TEST_F(StoreAccessTest, StopCancelsPendingCall) {
   consul_ = std::make_unique<ConsulStandIn>();
   consul_->fall_silent();
   const auto access = *open("");
-  const auto view = access->view(pause_);
+  const auto view = access->view(stop_.get_token());
   Status status;
   Thread caller("caller", [&] { status = view->store().put("k", "v"); });
   consul_->await_silence();
-  pause_->stop();
+  stop_.request_stop();
   caller.join();
   EXPECT_EQ(status.code(), Code::kUnavailable);
 }
