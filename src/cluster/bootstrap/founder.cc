@@ -122,7 +122,6 @@ Result<FoundingVote::Answer> Founder::vote(const FoundingRequest& request,
                                            const std::string& own_cluster, FoundingVote& vote) {
   switch (request.kind) {
     case FoundingRequest::Kind::kPrepare:
-      RETURN_IF_ERROR(command::check_is_previous_or_later(request.attempt.level));
       return vote.prepare(request.attempt, request.ballot, own_cluster,
                           options_.wants_vote && options_.expect > 0);
     case FoundingRequest::Kind::kAccept:

@@ -34,8 +34,9 @@ std::string needs_later_release(const std::string& what, std::uint32_t level,
 Status awaits_served_level(std::uint32_t level) {
   return {Code::kUnavailable,
           fmt::format("the cluster has level {}, and this release takes requests from level {} on. "
-                      "The level rises as soon as a node of this release leads",
-                      level, kLevelServed)};
+                      "A leader of this release raises it at once. One of {} names in its log "
+                      "the member that holds it back: upgrade or remove that member",
+                      level, kLevelServed, kPreviousRelease)};
 }
 
 Status check_is_previous_or_later(std::uint32_t level_max) {
