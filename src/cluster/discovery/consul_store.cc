@@ -16,6 +16,7 @@
 #include "common/json/mistakes.h"
 #include "common/net/header_fields.h"
 #include "common/net/host_port.h"
+#include "common/net/tls_certificates.h"
 
 namespace rqlite::discovery {
 namespace {
@@ -192,7 +193,6 @@ Status read_pem(const std::string& name, const Bytes& text, const std::string& f
   const std::string setting = name + (text.empty() ? "_file" : "_pem");
   Result<Bytes> pem = text.empty() ? read_text_file(files, absolute(file)) : text;
   if (!pem.ok()) return pem.error().with_context(setting);
-  if (!pem->contains("-----BEGIN ")) return invalid(setting + " is not in the PEM format");
   to = *std::move(pem);
   return {};
 }
@@ -268,6 +268,17 @@ Result<curl::Client::Options> client_options(const ConsulConfig::Tls& tls, FileS
   }
   RETURN_IF_ERROR(read_pem("cert", tls.cert_pem, tls.cert_file, files, options.certificate_pem));
   RETURN_IF_ERROR(read_pem("key", tls.key_pem, tls.key_file, files, options.key_pem));
+  // libcurl would notice a mistake only in a request, and crash on an encrypted key.
+  if (!tls.ca_file.empty() || !options.ca_pem.empty()) {
+    const std::string& source = tls.ca_file.empty() ? tls.ca_path : tls.ca_file;
+    RETURN_IF_ERROR(
+        net::TlsAuthorities::parse(options.ca_pem, source.empty() ? "ca_pem" : source).status());
+  }
+  if (!tls.cert_pem.empty() || !tls.cert_file.empty()) {
+    RETURN_IF_ERROR(net::check_key_pair(options.certificate_pem, options.key_pem)
+                        .with_context(tls.cert_pem.empty() ? tls.cert_file + " and " + tls.key_file
+                                                           : "cert_pem and key_pem"));
+  }
   return options;
 }
 

@@ -46,7 +46,7 @@ struct ConsulConfig {
                                     FileSystem& files);
 };
 
-// The options of a client with these settings. Reads the files that they name.
+// The options of a client with these settings. Reads and checks the files that they name.
 Result<curl::Client::Options> client_options(const ConsulConfig::Tls& tls, FileSystem& files);
 
 // Consul's key/value store, over its HTTP API, with consistent reads. Thread-safe if the caller is.

@@ -5,11 +5,10 @@
 namespace rqlite::discovery {
 
 Result<HttpAnswer> CurlCaller::call(const HttpCall& call) {
-  Result<curl::Client::Options> options = make_options_();
-  if (!options.ok()) return options.error().with_context(call.address);
-  options->uses_proxies = false;
-  options->body_bytes_max = 1 << 20;
-  curl::Client client(*std::move(options));
+  curl::Client::Options options = make_options_();
+  options.uses_proxies = false;
+  options.body_bytes_max = 1 << 20;
+  curl::Client client(std::move(options));
   const std::stop_callback cancel(stop_, [&client] { client.cancel(); });
   Result<curl::Response> response =
       client.send({.method = call.method,

@@ -36,10 +36,10 @@ class HttpCaller {
 };
 
 // Makes a new connection for each request, so it uses certificates as they are at that time.
-// Thread-safe.
+// Not thread-safe.
 class CurlCaller final : public HttpCaller {
  public:
-  using MakeOptions = std::function<Result<curl::Client::Options>()>;
+  using MakeOptions = std::function<curl::Client::Options()>;
 
   // `stop` cancels all requests at once.
   CurlCaller(MakeOptions make_options, std::stop_token stop)

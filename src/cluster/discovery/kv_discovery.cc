@@ -56,12 +56,18 @@ Status StoreAccess::open_consul(BytesView config, const Environment& environment
   constexpr const char* kContext = "create Consul config";
   const Result<ConsulConfig> parsed = ConsulConfig::parse(config, environment, files);
   if (!parsed.ok()) return parsed.error().with_context(kContext);
-  make_options_ = [tls = parsed->use_tls ? parsed->tls : ConsulConfig::Tls(), &files] {
-    Result<curl::Client::Options> options = client_options(tls, files);
-    if (options.ok()) options->connect_timeout = kConsulConnectTimeout;
-    return options;
+  const ConsulConfig::Tls tls = parsed->use_tls ? parsed->tls : ConsulConfig::Tls();
+  Result<curl::Client::Options> first = client_options(tls, files);
+  if (!first.ok()) return first.error().with_context(kContext);
+  make_options_ = [tls, &files, valid = *std::move(first), failure = std::string()]() mutable {
+    Result<curl::Client::Options> now = client_options(tls, files);
+    const std::string why = now.status().text();
+    if (std::exchange(failure, why) != why && !now.ok())
+      warn("disco", "the last valid certificates stay in use: {}", why);
+    if (now.ok()) valid = *std::move(now);
+    valid.connect_timeout = kConsulConnectTimeout;
+    return valid;
   };
-  RETURN_IF_ERROR(make_options_().status().with_context(kContext));
   make_store_ = [its_config = *parsed](HttpCaller& caller) {
     return std::make_unique<ConsulStore>(its_config, caller);
   };

@@ -103,6 +103,16 @@ Result<std::shared_ptr<EVP_PKEY>> read_key(BytesView text) {
   return openssl_failed("the private key cannot be read");
 }
 
+Status check_key_pair(BytesView certificates, BytesView key) {
+  const Result<std::vector<std::shared_ptr<X509>>> chain = read_certificates(certificates);
+  if (!chain.ok()) return chain.error();
+  if (chain->empty()) return invalid("there is no certificate in PEM form");
+  const Result<std::shared_ptr<EVP_PKEY>> parsed = read_key(key);
+  if (!parsed.ok()) return parsed.error().with_context("the key");
+  if (X509_check_private_key(chain->front().get(), parsed->get()) == 1) return {};
+  return invalid("the key does not belong to the certificate");
+}
+
 std::optional<std::string> common_name(const X509& certificate) {
   const X509_NAME* subject = X509_get_subject_name(&certificate);
   int last = -1;

@@ -27,6 +27,9 @@ Result<std::vector<std::shared_ptr<X509>>> read_certificates(BytesView text);
 // The first private key in `text`, which must not be encrypted.
 Result<std::shared_ptr<EVP_PKEY>> read_key(BytesView text);
 
+// Fails unless both can be read, and the key is that of the first certificate.
+Status check_key_pair(BytesView certificates, BytesView key);
+
 // An error with `what` and OpenSSL's last error.
 Status openssl_failed(const std::string& what);
 

@@ -131,6 +131,29 @@ TEST_F(StoreAccessTest, InvalidCertificateFilesAreRefused) {
   EXPECT_TRUE(open(R"(,"tls_config":{"ca_path":"/empty"})").status().text().contains("scheme"));
 }
 
+TEST_F(StoreAccessTest, KeyThatCannotBeUsedIsRefused) {
+  put("/locked.key",
+      "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n");
+  const auto error_with = [this](const std::string& key) {
+    return write_tls(R"("cert_file":"/client.crt","key_file":")" + key + "\"");
+  };
+  EXPECT_TRUE(error_with("/locked.key").contains("it is encrypted")) << error_with("/locked.key");
+  EXPECT_TRUE(error_with("/server.key").contains("does not belong to the certificate"));
+  EXPECT_TRUE(write_tls(R"("ca_file":"/client.key")").starts_with("create Consul config: "));
+}
+
+TEST_F(StoreAccessTest, FollowsItsFilesAndKeepsTheLastValidOnes) {
+  serve_tls(false);
+  put("/trusted", stranger_.pem());
+  const auto access = *open(R"(,"scheme":"https","tls_config":{"ca_file":"/trusted"})");
+  const auto view = access->view(stop_.get_token());
+  EXPECT_FALSE(view->store().put("k", "v").ok());
+  put("/trusted", authority_.pem());
+  EXPECT_TRUE(view->store().put("k", "v").ok());
+  put("/trusted", "");
+  EXPECT_TRUE(view->store().put("k", "v").ok());
+}
+
 TEST_F(StoreAccessTest, MistakesAreNamedWithTheStore) {
   EXPECT_EQ(open(R"(,"scheme":1)").error().text(), "create Consul config: scheme is not a string");
   EXPECT_EQ(
