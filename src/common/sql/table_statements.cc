@@ -76,6 +76,13 @@ std::set<std::string> tables_read_by(std::string_view text) {
   return names;
 }
 
+std::optional<std::string> table_created_by(std::string_view statement) {
+  Scanner scanner(statement);
+  if (!equal_ignoring_case(Scanner(scanner).next(), "create") || !take_verb(scanner))
+    return std::nullopt;
+  return take_table(scanner).name;
+}
+
 std::optional<RowCopy> row_copy_by(std::string_view statement) {
   Scanner scanner(statement);
   RowCopy copy;

@@ -17,6 +17,9 @@ struct TableName {
 // The table of a DROP TABLE.
 std::optional<TableName> table_dropped_by(std::string_view statement);
 
+// The table of a CREATE TABLE.
+std::optional<std::string> table_created_by(std::string_view statement);
+
 struct TableRename {
   std::string from;
   std::string to;

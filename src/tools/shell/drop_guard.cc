@@ -132,6 +132,8 @@ void DropGuard::note(std::string_view statement) {
 
 void DropGuard::note_failure(std::string_view statement) {
   note(statement);
+  if (std::optional<std::string> table = sql::table_created_by(statement))
+    uncreated_.insert(*std::move(table));
   if (std::optional<sql::RowCopy> copy = sql::row_copy_by(statement))
     return uncopied_.merge(copy->sources);
   // Text that is no statement may be a copy after a stray line, or the part of one that came after
@@ -142,9 +144,10 @@ void DropGuard::note_failure(std::string_view statement) {
 }
 
 Status DropGuard::check_copy(const sql::TableName& table, const Ask& ask, const Peek& peek) const {
-  if (!uncopied_.contains(table.name)) return {};
+  const bool is_uncopied = uncopied_.contains(table.name);
+  if (!is_uncopied && uncreated_.empty()) return {};
   const std::optional<std::string> successor = renamed_to(table.name, peek());
-  if (!successor) return {};
+  if (!successor || (!is_uncopied && !uncreated_.contains(*successor))) return {};
   const Result<std::string> schema = schema_of(table, ask);
   if (schema.ok() && schema->empty()) return {};
   if (schema.ok()) {
@@ -153,6 +156,11 @@ Status DropGuard::check_copy(const sql::TableName& table, const Ask& ask, const 
     if (rows.ok() && rows->empty()) return {};
     // The success of a later copy proves nothing: it may be one of other rows or columns.
     if (has_same_rows(*successor, {*schema, table.name}, ask)) return {};
+  }
+  if (!is_uncopied) {
+    return invalid(fmt::format(
+        "it drops the table {}, but has failed to create {}, which may have rows of an earlier run",
+        table.name, *successor));
   }
   return invalid(fmt::format(
       "it drops the table {}, but an earlier statement has failed to copy its rows", table.name));

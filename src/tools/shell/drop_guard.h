@@ -30,7 +30,10 @@ class DropGuard {
   void note(std::string_view statement);
   void note_failure(std::string_view statement);
   [[nodiscard]] bool has_failed_copy() const { return !uncopied_.empty(); }
-  void forget_failures() { uncopied_.clear(); }
+  void forget_failures() {
+    uncopied_.clear();
+    uncreated_.clear();
+  }
 
   // Fails if a copy of the table has failed, and the script renames a table into its place that
   // may lack some of its data.
@@ -54,6 +57,8 @@ class DropGuard {
 
   std::map<std::string, std::set<std::string>> copies_;  // the targets of each source
   std::set<std::string> uncopied_;
+  // Tables whose CREATE has failed. They may have the rows of an earlier run of the script.
+  std::set<std::string> uncreated_;
 };
 
 }  // namespace rqlite::shell

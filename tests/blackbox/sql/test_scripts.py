@@ -579,6 +579,14 @@ def test_table_is_not_dropped_after_its_copy_has_failed(node, shell, tmp_path, s
     assert parents(node) == 2
 
 
+def test_second_run_does_not_replace_a_table_by_a_doubled_copy(node, shell):
+    first = ["CREATE TABLE next(p)", "INSERT INTO next SELECT * FROM child"]
+    node.client.must(*first)
+    done = shell.run(lines([*first, *REBUILD_CHILD[1:]]))
+    assert done.returncode == 1 and b"rows of an earlier run" in done.stdout
+    assert node.client.column("SELECT p FROM child") == [1, 2]
+
+
 def test_temporary_copy_is_saved_if_its_rows_did_not_get_back(node, shell, tmp_path):
     statements = [*THROUGH_COPY[:2], "CREATE TABLE child(p CHECK(p > 1))", THROUGH_COPY[3]]
     assert shell.run(lines(statements), TMPDIR=str(tmp_path)).returncode == 1
