@@ -40,7 +40,7 @@ Status download(Session& session, std::string url, const std::string& path) {
     return response.error();
   }
   if (response->status != 200) {
-    session.console().explain(response->body);
+    session.console().give_reason(response->body);
     return {Code::kFailed, "server responded with: " + status_text(response->status)};
   }
   return file.finish();

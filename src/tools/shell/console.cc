@@ -37,6 +37,11 @@ void Console::explain(std::string_view why) {
   if (is_terminal_ && !why.empty()) write_line(why);
 }
 
+void Console::give_reason(std::string_view why) {
+  if (is_terminal_ || trimmed(why).empty()) return explain(why);
+  advise(trimmed(why));
+}
+
 void Console::advise(std::string_view text) {
   const std::string line = "note: " + std::string(text) + "\n";
   (is_terminal_ ? out_ : errors_).write(terminal::printable(line));

@@ -49,6 +49,8 @@ class Console {
   void write_error_aside(std::string_view text);
   // Explains an error whose text scripts know: writes a line, but only on a terminal.
   void explain(std::string_view why);
+  // The same for the server's reason, which a script's author must see too. It may be empty.
+  void give_reason(std::string_view why);
   // Writes a line that the author of a script must see too: without a terminal, to standard error.
   void advise(std::string_view text);
   // Says where the last error is: below it on a terminal, otherwise with it on standard error.
@@ -63,6 +65,7 @@ class Console {
   [[nodiscard]] const std::string& pager() const { return pager_; }
   [[nodiscard]] bool is_terminal() const { return is_terminal_; }
   [[nodiscard]] bool results_are_for_terminal() const { return is_terminal_ && !file_; }
+  [[nodiscard]] bool results_are_for_file() const { return file_.has_value(); }
   // Turns the results to the file, which is created or emptied.
   Status turn_results_to(const std::string& path);
   void turn_results_back() { file_.reset(); }

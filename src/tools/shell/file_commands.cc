@@ -198,7 +198,7 @@ Status boot_from(Session& session, const std::string& argument) {
   if (input.ok() && age::is_encrypted(input->start))
     return invalid(std::string(age::kDecryptFirst));
   if (!input.ok() || input->start != kSqliteHeader) {
-    if (!input.ok()) session.console().explain(input.error().text());
+    if (!input.ok()) session.console().give_reason(input.error().text());
     return invalid(path + " is not a valid SQLite file");
   }
   RETURN_IF_ERROR(check_that_file_is_whole(path));
@@ -246,7 +246,7 @@ Status restore_from(Session& session, const std::string& argument) {
       session.fail_at_exit();
       session.console().advise(std::string(trimmed(response->body)) + advice);
     } else {
-      session.console().explain(response->body);
+      session.console().give_reason(response->body);
     }
     return {Code::kFailed, "server responded with: " + status_text(response->status)};
   }

@@ -59,10 +59,10 @@ Status change_member(Session& session, const std::string& method, const std::str
     const std::string why = error_in(response->body);
     const std::string error = "server responded with: " + status_text(response->status);
     if (action != "remove" && !why.empty()) return {Code::kFailed, error + ": " + why};
-    session.console().explain(why);
+    session.console().give_reason(why);
     return {Code::kFailed, error};
   }
-  session.console().explain(response->header("X-Rqlite-Warning").value_or(""));
+  session.console().give_reason(response->header("X-Rqlite-Warning").value_or(""));
   return {};
 }
 

@@ -41,7 +41,7 @@ Status load_table_text(Session& session, std::string text) {
                           NodeClient::Limit::kNone);
   if (!response.ok()) return response.error();
   if (response->status != 200) {
-    session.console().explain(response->body);
+    session.console().give_reason(response->body);
     return {Code::kFailed, "server responded with: " + status_text(response->status)};
   }
   session.script().client().own_writes().clear();
