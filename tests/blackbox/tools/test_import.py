@@ -2,14 +2,17 @@
 
 import gzip
 import json
+import re
 import signal
 import subprocess
 import zipfile
+from contextlib import closing
 
 import pytest
 
+from fakes.lossy_proxy import LossyProxy
 from node import eventually
-from shell import RQLITE
+from shell import RQLITE, run
 
 
 def imported(script, tmp_path, content, arguments="FILE new"):
@@ -137,6 +140,19 @@ def test_resumed_import_stores_the_rows_of_its_key_once(script, tmp_path):
     for _ in range(2):
         assert "2 rows imported into t" in imported(script, tmp_path, "a\n1\n2\n", "--key k FILE t")
     assert "has run, but was a different one" in imported(script, tmp_path, "a\n3\n", "--key k FILE t")
+    assert script.node.client.column("SELECT a FROM t") == [1, 2]
+
+
+@pytest.mark.parametrize("status", [502, 504])
+def test_import_resumes_with_its_key_after_the_error_of_a_proxy(script, tmp_path, status):
+    script("CREATE TABLE t(a INTEGER)")
+    (tmp_path / "rows.csv").write_text("a\n1\n2\n")
+    with closing(LossyProxy(script.node, status, only="/db/execute")) as proxy:
+        done = run("-H", proxy.address.split(":")[0], "-p", proxy.port,
+                   "--command", f".import {tmp_path}/rows.csv t")
+    assert b"to go on: " in done.stdout, done
+    [command] = re.findall(r"to go on: (.*)", done.stdout.decode())
+    assert "2 rows imported into t" in script(command)
     assert script.node.client.column("SELECT a FROM t") == [1, 2]
 
 
