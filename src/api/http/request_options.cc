@@ -60,7 +60,14 @@ Nanos timeout_of(const net::Parameters& parameters) {
 Result<std::string> idempotency_key(const net::Request& request) {
   constexpr std::size_t kBytesMax = 255;
   const std::vector<std::string_view> values = request.headers->values("Idempotency-Key");
-  if (values.empty()) return std::string();
+  if (values.empty()) {
+    // The client would rely on it, and store each retry again.
+    for (const std::string_view name : {"X-Idempotency-Key", "Idempotency_Key"}) {
+      if (!request.headers->values(name).empty())
+        return invalid("the header " + std::string(name) + " has no effect: send Idempotency-Key");
+    }
+    return std::string();
+  }
   const std::string_view key = values.front();
   const bool printable =
       std::all_of(key.begin(), key.end(), [](char c) { return c > ' ' && c < 127; });
