@@ -14,6 +14,7 @@
 #include "rqlited/flags/node_options.h"
 #include "rqlited/reload_states.h"
 #include "rqlited/scheduled_jobs.h"
+#include "rqlited/start/auth_mark.h"
 #include "rqlited/start/clustering.h"
 #include "rqlited/users_file.h"
 #include "services/backup/config.h"
@@ -34,6 +35,7 @@ Status check_join_user(const Options& options) {
 
 void check_access_files(const Options& options, const Clock& clock, Mistakes& mistakes) {
   FileSystem& files = posix_file_system();
+  mistakes.add(check_auth_is_kept(options, files));
   if (!options.auth.empty()) {
     const Status users = check_users_file(options.auth, files, clock);
     mistakes.add("-auth", users);

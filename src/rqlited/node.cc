@@ -21,6 +21,7 @@
 #include "rqlited/flags/node_options.h"
 #include "rqlited/process_status.h"
 #include "rqlited/start/announcements.h"
+#include "rqlited/start/auth_mark.h"
 #include "rqlited/start/start_checks.h"
 #include "rqlited/start/stop_watch.h"
 #include "rqlited/start/suspect_database.h"
@@ -99,6 +100,7 @@ std::vector<Node::Step> Node::steps_of_start(const std::function<bool()>& stop_i
                                                       options_.trace_profile});
       },
       [this] { return jobs_.open(); },
+      [this] { return check_auth_is_kept(options_, posix_file_system()); },
       [this] { return take_directory(); },
       [this] { return read_peers().with_context(kStore); },
       [this] { return open_api(); },
@@ -511,6 +513,7 @@ Status Node::open_store() {
   if (!opened.ok()) return opened.error();
   store_ = std::move(*opened);
   keep_rqlite_out(posix_file_system(), paths_);
+  remember_auth(options_, posix_file_system());
   // A start that is refused before the node serves anyone leaves the last snapshot as it is.
   teardown_.add(Phase::kStore, [this] { store_->close(queue_ ? kLastSnapshotTimeout : 0s); });
   if (const auto& done = store_->options().recovery) {

@@ -13,11 +13,11 @@ namespace rqlite::snapshot {
 
 bool DatabaseFiles::has(const std::string& name) {
   const DatabaseFiles names("");
-  const std::string all[] = {names.main(),       names.raft(),        names.set_aside(),
-                             names.restore(),    names.scratch(),     names.put_away(),
-                             names.extensions(), names.fresh_start(), names.maintenance(),
-                             names.changes(),    names.queue(),       names.queue_numbers(),
-                             names.history(),    names.lock(),        names.log_of_rqlite()};
+  const std::string all[] = {
+      names.main(),        names.raft(),     names.set_aside(),     names.restore(),
+      names.scratch(),     names.put_away(), names.extensions(),    names.fresh_start(),
+      names.maintenance(), names.changes(),  names.queue(),         names.queue_numbers(),
+      names.history(),     names.lock(),     names.log_of_rqlite(), names.needs_auth()};
   // SQLite and this server add to some names, as in db.sqlite-wal and removed-2.
   return std::ranges::any_of(all, [&](std::string_view path) {
     const std::string_view ours = path.substr(1);

@@ -44,6 +44,8 @@ struct DatabaseFiles {
   [[nodiscard]] std::string queue() const { return directory + "/queue"; }
   // The highest sequence number of queued writes.
   [[nodiscard]] std::string queue_numbers() const { return directory + "/queue-numbers"; }
+  // An empty file that says that the node has asked its clients for credentials.
+  [[nodiscard]] std::string needs_auth() const { return directory + "/needs-auth"; }
   // The original rqlite has its log in a file of this name, and empties the database if there is
   // none. A directory of this name makes it exit.
   [[nodiscard]] std::string log_of_rqlite() const { return directory + "/raft.db"; }

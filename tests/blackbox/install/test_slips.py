@@ -2,6 +2,7 @@
 key or flag that is added there is tested, too."""
 
 import base64
+import json
 import re
 from pathlib import Path
 from typing import NamedTuple
@@ -233,3 +234,28 @@ def test_running_node_shuts_out_a_user_with_a_slip_and_keeps_the_others(files, m
     for login, status in (("ann", "pw"), 200), (("eve", "pw"), 401), (("eve", ""), 401):
         assert node.client.send("GET", "/status", headers=basic(*login)).status == status
     assert len(check("-auth", files.folder / "users.json")) == 2
+
+
+def test_node_that_has_had_users_does_not_start_open(make_node, home):
+    (home / "users.json").write_text(json.dumps([user("root", "all")]))
+    node = make_node()
+    open_flags = node.flags
+    node.flags += ("-auth", str(home / "users.json"))
+    node.login = basic("root", "pw")
+    node.start()
+    assert node.stop() == 0
+    node.flags = open_flags
+    assert "would now let everybody in" in run("-check", node.data).stderr
+    code, log = node.fail_to_start()
+    assert code == 1 and f"delete {node.data}/needs-auth" in log
+    (node.data / "needs-auth").unlink()
+    node.start()
+
+
+@pytest.mark.parametrize("header", ["X-Idempotency-Key", "idempotency_key"])
+def test_misspelt_idempotency_header_is_refused(node, header):
+    node.client.must("CREATE TABLE t(a)")
+    for path in "/db/execute", "/db/execute?queue&wait", "/db/request":
+        reply = node.client.send("POST", path, ["INSERT INTO t VALUES(1)"], {header: "k"})
+        assert reply.status == 400 and "send Idempotency-Key" in reply.text
+    assert node.client.value("SELECT count(*) FROM t") == 0
