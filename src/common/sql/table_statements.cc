@@ -76,11 +76,11 @@ std::set<std::string> tables_read_by(std::string_view text) {
   return names;
 }
 
-std::optional<std::string> table_created_by(std::string_view statement) {
+std::optional<NewTable> table_created_by(std::string_view statement) {
   Scanner scanner(statement);
-  if (!equal_ignoring_case(Scanner(scanner).next(), "create") || !take_verb(scanner))
-    return std::nullopt;
-  return take_table(scanner).name;
+  if (!take_words(scanner, {"create", "table"})) return std::nullopt;
+  const bool may_exist = take_words(scanner, {"if", "not", "exists"});
+  return NewTable{take_table(scanner).name, may_exist};
 }
 
 std::optional<RowCopy> row_copy_by(std::string_view statement) {

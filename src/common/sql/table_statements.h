@@ -17,8 +17,13 @@ struct TableName {
 // The table of a DROP TABLE.
 std::optional<TableName> table_dropped_by(std::string_view statement);
 
+struct NewTable {
+  std::string name;
+  bool may_exist = false;  // The statement says IF NOT EXISTS.
+};
+
 // The table of a CREATE TABLE.
-std::optional<std::string> table_created_by(std::string_view statement);
+std::optional<NewTable> table_created_by(std::string_view statement);
 
 struct TableRename {
   std::string from;

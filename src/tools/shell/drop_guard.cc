@@ -124,6 +124,10 @@ std::optional<std::string> renamed_to(std::optional<std::string_view> name,
 }  // namespace
 
 void DropGuard::note(std::string_view statement) {
+  if (const std::optional<sql::NewTable> table = sql::table_created_by(statement)) {
+    uncreated_.erase(table->name);
+    if (table->may_exist) uncreated_.insert(table->name);
+  }
   if (const std::optional<sql::RowCopy> copy = sql::row_copy_by(statement);
       copy && !copy->is_update) {
     for (const std::string& source : copy->sources) copies_[source].insert(copy->target);
@@ -132,8 +136,8 @@ void DropGuard::note(std::string_view statement) {
 
 void DropGuard::note_failure(std::string_view statement) {
   note(statement);
-  if (std::optional<std::string> table = sql::table_created_by(statement))
-    uncreated_.insert(*std::move(table));
+  if (const std::optional<sql::NewTable> table = sql::table_created_by(statement))
+    uncreated_.insert(table->name);
   if (std::optional<sql::RowCopy> copy = sql::row_copy_by(statement))
     return uncopied_.merge(copy->sources);
   // Text that is no statement may be a copy after a stray line, or the part of one that came after
@@ -143,11 +147,28 @@ void DropGuard::note_failure(std::string_view statement) {
   }
 }
 
+Status DropGuard::check_is_copied_once(const sql::TableName& table, const Ask& ask,
+                                       const Peek& peek) const {
+  const auto copies = copies_.find(table.name);
+  if (copies == copies_.end()) return {};
+  for (const std::string& copy : copies->second) {
+    if (!uncreated_.contains(copy) || renamed_to(table.name, peek()) != copy) continue;
+    const Result<std::vector<std::string>> has_more =
+        ask({fmt::format("SELECT 1 WHERE (SELECT count(*) FROM {}) > (SELECT count(*) FROM {})",
+                         sql::quoted_name(copy), sql::quoted_name(table.name))});
+    if (!has_more.ok() || has_more->empty()) continue;
+    return invalid(fmt::format(
+        "it drops the table {0}, but {1} has more rows, and may have those of an earlier "
+        "run. Drop {1}, and run the script again, without IF NOT EXISTS",
+        table.name, copy));
+  }
+  return {};
+}
+
 Status DropGuard::check_copy(const sql::TableName& table, const Ask& ask, const Peek& peek) const {
-  const bool is_uncopied = uncopied_.contains(table.name);
-  if (!is_uncopied && uncreated_.empty()) return {};
+  if (!uncopied_.contains(table.name)) return check_is_copied_once(table, ask, peek);
   const std::optional<std::string> successor = renamed_to(table.name, peek());
-  if (!successor || (!is_uncopied && !uncreated_.contains(*successor))) return {};
+  if (!successor) return {};
   const Result<std::string> schema = schema_of(table, ask);
   if (schema.ok() && schema->empty()) return {};
   if (schema.ok()) {
@@ -156,11 +177,6 @@ Status DropGuard::check_copy(const sql::TableName& table, const Ask& ask, const 
     if (rows.ok() && rows->empty()) return {};
     // The success of a later copy proves nothing: it may be one of other rows or columns.
     if (has_same_rows(*successor, {*schema, table.name}, ask)) return {};
-  }
-  if (!is_uncopied) {
-    return invalid(fmt::format(
-        "it drops the table {}, but has failed to create {}, which may have rows of an earlier run",
-        table.name, *successor));
   }
   return invalid(fmt::format(
       "it drops the table {}, but an earlier statement has failed to copy its rows", table.name));

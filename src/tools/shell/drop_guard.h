@@ -36,7 +36,7 @@ class DropGuard {
   }
 
   // Fails if a copy of the table has failed, and the script renames a table into its place that
-  // may lack some of its data.
+  // may lack some of its data. Also if that table is from an earlier run, and has more rows.
   [[nodiscard]] Status check_copy(const sql::TableName& table, const Ask& ask,
                                   const Peek& peek) const;
   // For foreign keys that are on. kInvalid if the DROP would delete or change rows of another table
@@ -48,6 +48,8 @@ class DropGuard {
   [[nodiscard]] bool may_rebuild(const sql::TableName& table, std::string_view ahead) const;
 
  private:
+  [[nodiscard]] Status check_is_copied_once(const sql::TableName& table, const Ask& ask,
+                                            const Peek& peek) const;
   // Whether the text `ahead` gives another table this name, or restores the table.
   [[nodiscard]] bool is_rebuilt(const std::string& table, std::string_view ahead) const;
   // The script's copy of the table that the text `ahead` puts back, if any. `is_emptied`: an UPDATE
@@ -57,7 +59,8 @@ class DropGuard {
 
   std::map<std::string, std::set<std::string>> copies_;  // the targets of each source
   std::set<std::string> uncopied_;
-  // Tables whose CREATE has failed. They may have the rows of an earlier run of the script.
+  // Tables whose CREATE has failed, or has allowed them to exist. They may have the rows of an
+  // earlier run of the script.
   std::set<std::string> uncreated_;
 };
 

@@ -579,11 +579,22 @@ def test_table_is_not_dropped_after_its_copy_has_failed(node, shell, tmp_path, s
     assert parents(node) == 2
 
 
-def test_second_run_does_not_replace_a_table_by_a_doubled_copy(node, shell):
-    first = ["CREATE TABLE next(p)", "INSERT INTO next SELECT * FROM child"]
+@pytest.mark.parametrize("statements", [
+    ["CREATE TABLE next(q)"],
+    ["CREATE TABLE IF NOT EXISTS next(q)"],
+    ["INSERT INTO next VALUES(7)", "CREATE TABLE next(q)", "DROP TABLE next", "CREATE TABLE next(q)"]])
+def test_second_run_replaces_a_table_by_a_fresh_copy(node, shell, statements):
+    node.client.must("CREATE TABLE next(q)")
+    shell.run(lines([*statements, "INSERT INTO next SELECT * FROM child", *REBUILD_CHILD[1:]]))
+    assert node.client.column("SELECT q FROM child") == [1, 2]
+
+
+@pytest.mark.parametrize("create", ["CREATE TABLE", "CREATE TABLE IF NOT EXISTS"])
+def test_second_run_does_not_replace_a_table_by_a_doubled_copy(node, shell, create):
+    first = [f"{create} next(p)", "INSERT INTO next SELECT * FROM child"]
     node.client.must(*first)
     done = shell.run(lines([*first, *REBUILD_CHILD[1:]]))
-    assert done.returncode == 1 and b"rows of an earlier run" in done.stdout
+    assert done.returncode == 1 and b"those of an earlier run" in done.stdout
     assert node.client.column("SELECT p FROM child") == [1, 2]
 
 
