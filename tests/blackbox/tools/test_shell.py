@@ -319,9 +319,10 @@ def test_commands_without_file_print_error(script):
 def test_output_and_read_commands(script, tmp_path):
     statements, results = tmp_path / "s.sql", tmp_path / "r"
     statements.write_text("-- two\n\nSELECT 1 AS a;\nSELEC\nDELETE FROM foo\n")
-    assert script(".mode csv", f".output {results}", f".read {statements}", ".mode", ".output",
-                  "SELECT 2 AS b") == "csv\nb\n2\n"
-    assert results.read_text() == 'a\n1\nError: near "SELEC": syntax error\n2 rows affected\n'
+    done = script.run(f".mode csv\n.output {results}\n.read {statements}\n.mode\n.output\nSELECT 2 AS b\n")
+    assert "csv\nb\n2\n" in done.stdout.decode().replace(script.prompt, "")
+    assert b'near "SELEC": syntax error' in done.stderr
+    assert results.read_text() == "a\n1\n2 rows affected\n"
 
 
 def test_recursive_read_is_stopped(script, tmp_path):
