@@ -16,7 +16,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const Form form :
        {Form::kPipeline, Form::kCursor, Form::kExecute, Form::kBatch, Form::kStatements}) {
     const auto database = std::make_shared<hrana::ScriptedDatabase>();
-    database->is_fourth_level = size % 2 == 0;
     const net::Response response = database->ask({body, form});
     CHECK(check_json(response.body, {.only_first = form == Form::kCursor}).ok());
   }

@@ -18,7 +18,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
   const auto socket = std::make_shared<hrana::ScriptedSocket>();
-  socket->scripted->is_fourth_level = true;
   socket->open();
   const std::vector<Bytes> responses = socket->exchange(messages);
   CHECK(responses.size() == messages.size() || socket->closed_with);

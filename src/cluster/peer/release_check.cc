@@ -7,6 +7,7 @@
 
 #include "cluster/peer/fetch_all.h"
 #include "cluster/peer/peer_protocol.h"
+#include "common/base/result.h"
 #include "storage/command/release.h"
 
 namespace rqlite::peer {

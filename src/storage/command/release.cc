@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/result.h"
 #include "common/base/text.h"
 
 namespace rqlite::command {
