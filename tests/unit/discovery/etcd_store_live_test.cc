@@ -11,6 +11,7 @@
 #include "cluster/discovery/kv_discovery.h"
 #include "common/base/file_system.h"
 #include "common/base/thread.h"
+#include "common/net/client.h"
 #include "discovery/daemon.h"
 #include "fakes/temporary_folder.h"
 
