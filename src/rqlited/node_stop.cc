@@ -1,6 +1,7 @@
 // How a node stops, and what Drain asks of it.
 #include <chrono>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -19,6 +20,7 @@ using namespace std::chrono_literals;
 
 // Time to tell clients that another node did not answer.
 constexpr auto kLastResponseTimeout = 500ms;
+constexpr auto kFirstCommitTimeout = 500ms;
 
 // systemd kills a service 90 s into its stop, whatever the operator has allowed the node. So the
 // node asks for those 90 s on top of the two waits that the operator can set.
@@ -150,8 +152,17 @@ bool Node::leave() {
 void Node::transfer_leadership() {
   log("store", "stepping down as Leader before shutdown");
   const Awaited<Status> transferred;
+  const raft::Index last = store_->consensus().status().last;
   cluster_->members().hand_over("", transferred.taker());
-  (void)transferred.wait_for(election_timeout(options_));
+  // The first choice may have just stopped. That attempt takes one timeout, and the next follows.
+  const std::optional<Status> outcome = transferred.wait_for(2 * election_timeout(options_));
+  if (!outcome || !outcome->ok()) return;
+  // If another voter is down, the new leader needs this node to commit its first entry.
+  const TimePoint deadline = later(clock_.now(), kFirstCommitTimeout);
+  Pause pause(clock_);
+  while (store_->consensus().status().commit <= last && clock_.now() < deadline) {
+    (void)pause.sleep(1ms);
+  }
 }
 
 }  // namespace rqlite::rqlited
