@@ -93,6 +93,8 @@ def random_requests(seed, level):
             body.append("DELETE FROM log WHERE 0")  # a script that only reads does not reach the log
         if path == "/v3/pipeline":
             path, flags, body = path, (), pipeline_of(body, is_atomic=bool(flags))
+        else:
+            flags += ("verbatim", "blob_array")  # how JSON shows a value belongs to no level
         yield target(path, flags), body, basic(name, "pw")
 
 
