@@ -115,7 +115,7 @@ Result<Handover::Entries> Handover::list() {
     has_missed_ |= each.is_of(names_);
     missed_at_ = std::min(missed_at_, each.missed_at);
   }
-  // Whoever has removed the marker, no new cluster will wait for this node.
+  // A new cluster or an operator has removed the marker, so no cluster will wait for this node.
   if (!marker_.empty() &&
       std::ranges::count(*entries, marker_, &HandoverFolder::Entry::name) == 0) {
     has_missed_ |= has_served_;

@@ -333,7 +333,7 @@ void Session::on_result(const output::SqlResult& result, const Place& place) {
   if (!is_first && !result.error.empty()) return report_incomplete_result(result.error, place);
   output::TextSink& out = console_.results();
   if (!result.error.empty()) {
-    // In a file, it would pass for a row, and nobody would see it.
+    // In a file, the error would pass for a row, and the user would not see it.
     if (console_.results_are_for_file()) {
       console_.write_error_aside(result.error);
     } else {

@@ -16,4 +16,4 @@ def test_refused_restore_has_the_reason_of_the_node(script, tmp_path):
 
 
 def test_removal_of_no_member_is_named(script):
-    assert b"there is no member with this id" in script.run(".remove nobody\n").stderr
+    assert b"there is no member with this id" in script.run(".remove node9\n").stderr

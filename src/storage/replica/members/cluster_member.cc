@@ -36,7 +36,7 @@ void ClusterMember::found(const std::string& cluster_id,
                           bool awaits_backup, std::uint32_t level, const TimeZone& zone) {
   CHECK(members.contains(raft_id_));
   snapshot::SnapshotRecord record = bootstrap_record(cluster_id, members);
-  // An older release may have stored the attempt, and its other founders have begun so.
+  // An older release may have begun this bootstrap, and its nodes then use the second level.
   record.state.found_at(awaits_backup ? std::max(level, command::kSecondLevel) : level, zone);
   record.state.awaits_backup = awaits_backup;
   // The message has no sender, and the node's current term: another node may have started an
