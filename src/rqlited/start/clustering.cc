@@ -9,8 +9,8 @@
 
 #include "cluster/discovery/config.h"
 #include "cluster/membership/joiner.h"
+#include "cluster/peer/identities.h"
 #include "cluster/peer/peer_protocol.h"
-#include "cluster/peer/release_check.h"
 #include "cluster/port/cluster.h"
 #include "common/base/advice.h"
 #include "common/base/file_system.h"

@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <cstddef>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "cluster/peer/fetch_all.h"
+#include "cluster/peer/identities.h"
 #include "cluster/peer/peer_protocol.h"
-#include "cluster/peer/release_check.h"
 #include "common/base/log.h"
 #include "common/base/pause.h"
 #include "rqlited/flags/node_options.h"
@@ -26,9 +24,6 @@ using namespace std::chrono_literals;
 constexpr auto kLookEvery = 5ms;
 // A leader retries a member that does not answer after 100 ms; the rest is for the network.
 constexpr auto kCallTime = 200ms;
-// How long a node waits for an answer from the address that it may have left.
-constexpr auto kMoveTime = 2s;
-constexpr std::size_t kNodeIdentityBytesMax = 64 << 10;
 
 std::string claim_until(TimePoint until, port::Cluster& cluster, const Clock& clock,
                         const std::function<bool()>& stop_is_wanted) {
@@ -81,16 +76,7 @@ Status check_is_no_copy(const Options& options, port::Cluster& cluster, FileSyst
   const replica::Membership::Entry* entry = last->membership.find(self.raft_id);
   if (entry == nullptr || entry->member.raft_address == options.raft_adv_addr) return {};
   const std::string& address = entry->member.raft_address;
-  const net::CallResult result =
-      std::move(peer::fetch_all(cluster.client(),
-                                {{.address = address,
-                                  .target = std::string(peer::kIdentityPath),
-                                  .timeout = kMoveTime,
-                                  .connect_timeout = kMoveTime}},
-                                kNodeIdentityBytesMax, kMoveTime, stop_is_wanted)
-                    .front());
-  if (!result.response.ok() || result.response->status != 200) return {};
-  const auto who = peer::decode_node_identity(result.response->body);
+  const auto who = peer::identities_at(cluster.client(), {address}, stop_is_wanted).front();
   if (!who || who->raft_id != self.raft_id || who->process == self.process) return {};
   return {Code::kInvalid,
           fmt::format("node ID {} is in use by a live node at {}, and this one has its data, or a "
